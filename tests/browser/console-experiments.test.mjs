@@ -211,3 +211,53 @@ test("job: follow up on answers, and exclude users who saw another campaign", as
   await visit(page, "/campaigns/banner/edit?step=audience");
   assert.equal(await field(group(page, "Rule 2"), "Answer").inputValue(), "6");
 });
+
+/** Sets the goal's event in the editor at `path`, saves a draft, and returns the stored goal. */
+async function saveGoal(page, path, id, event) {
+  await visit(page, "/templates");
+  await page.getByRole("heading", { name: "Surveys" }).waitFor();
+  await visit(page, path);
+  await field(page, "Name").fill(id);
+  await link(page, "Experiment").click();
+  await field(page, "Goal event").fill(event);
+  await button(page, "Save draft").click();
+  await page.getByText("Draft saved").waitFor();
+  await page.waitForURL(`**/campaigns/${id}/edit*`);
+  return (await definitionOf(node.api, id)).goal;
+}
+
+test("a new goal is tuned for 500 users, and other goals keep their tuning", async (t) => {
+  const banner = { kind: "banner", title: "Hi" };
+  await putCampaign(node.api, "default", banner, { draft: true, goal: { event: "a" } });
+  await putCampaign(node.api, "large", banner, { draft: true, goal: { event: "a" } });
+  await putCampaign(node.api, "large", banner, { draft: true, goal: { event: "a", tuning: 20_000 } });
+  const page = await openConsole(t, browser, node);
+  for (const [path, id, tuning] of [
+    ["/new?template=toast", "small", 500],
+    ["/new?copy=default", "default-copy", 500],
+    ["/new?copy=large", "large-copy", 20_000],
+    ["/campaigns/default/edit", "default", undefined],
+    ["/campaigns/large/edit", "large", 20_000],
+  ]) {
+    assert.equal((await saveGoal(page, path, id, "b")).tuning, tuning, id);
+  }
+  await visit(page, "/campaigns/large/history");
+  await expectText(region(page, "Revision 2"), /Confidence interval Tuned for 20,000 users$/);
+  await button(region(page, "Revision 1"), "Restore").click();
+  await expectText(page.getByRole("dialog"), "The a event");
+  assert.doesNotMatch(await page.getByRole("dialog").innerText(), /Tuned/);
+});
+
+test("a goal is saved without tuning during an upgrade", async (t) => {
+  const page = await openConsole(t, browser, node);
+  for (const json of [
+    { status: 400, code: "unknown_field", field: "goal.tuning" },
+    { status: 503, code: "unavailable", detail: "a cluster member runs an older version" },
+  ]) {
+    await page.route("**/v1/campaigns/*", (route) =>
+      route.request().postDataJSON()?.goal?.tuning ? route.fulfill({ status: json.status, json }) : route.fallback(),
+    );
+    const { event, tuning } = await saveGoal(page, "/new?template=toast", `upgrade-${json.status}`, "b");
+    assert.deepEqual([event, tuning], ["b", undefined]);
+  }
+});

@@ -1,6 +1,7 @@
 import { putCampaign, refreshCampaigns } from "@/api/campaigns";
 import { ApiError, hasStatus, isTransient } from "@/api/errors";
 import type { Definition } from "@/api/types";
+import { putTuned } from "@/features/experiments/tuning";
 import { findCampaign, findEditable, type StoredCampaign } from "@/features/history/stored";
 import { isSameJson } from "@/lib/json";
 import type { UpdateWork } from "./useWork";
@@ -29,7 +30,7 @@ export async function saveWork(work: Work, attempt: SaveAttempt, update: UpdateW
   update((newest) => ({ ...newest, attempt }));
   try {
     const { id, definition, form } = attempt;
-    const result = await (saved ? replace(id, definition, saved.etag) : create(id, definition));
+    const result = await (saved ? replace(id, definition, saved) : create(id, definition));
     update((newest) => markSaved(newest, form, { ...result, definition }));
   } catch (error) {
     if (!isTransient(error)) update((newest) => ({ ...newest, attempt: undefined }));
@@ -58,12 +59,13 @@ async function findApplied(
 
 async function create(id: string, definition: Definition): ReturnType<typeof putCampaign> {
   // `If-None-Match` alone would replace a deleted campaign and remove its results.
-  if (!(await findCampaign(id))) return putCampaign(id, definition, { etag: null });
+  if (!(await findCampaign(id))) return putTuned(id, definition, { saved: null });
   throw new ApiError(409, { field: "id", detail: `Another campaign already has the ID ${id}. Choose a different ID.` });
 }
 
-async function replace(id: string, definition: Definition, etag: string): ReturnType<typeof putCampaign> {
-  const result = await putCampaign(id, definition, { etag });
+async function replace(id: string, definition: Definition, saved: StoredCampaign): ReturnType<typeof putCampaign> {
+  const { etag } = saved;
+  const result = await putTuned(id, definition, { saved });
   if (!definition.again || result.etag !== etag) return result;
   // The node treats a repeated `again` as a retry, unless a request without it comes in between.
   const reset = await putCampaign(id, { ...definition, again: false }, { etag });

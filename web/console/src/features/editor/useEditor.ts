@@ -1,9 +1,10 @@
 import { type UseMutationResult, type UseQueryResult, useMutation, useQuery } from "@tanstack/react-query";
 import { useMemo } from "react";
-import { allCampaignsQuery, campaignQuery, putCampaign } from "@/api/campaigns";
+import { allCampaignsQuery, campaignQuery } from "@/api/campaigns";
 import { hasStatus } from "@/api/errors";
 import { REFRESH_MS } from "@/api/queryClient";
 import type { Campaign, Definition } from "@/api/types";
+import { putTuned } from "@/features/experiments/tuning";
 import { isEditable, SNAPSHOT, validateId, withDraft } from "@/features/history/stored";
 import type { Problem } from "@/ui/Field";
 import { parseProblem, toProblem } from "./problems";
@@ -30,7 +31,7 @@ export interface EditorState extends WorkStore {
   /** The problems that the form and the node found. */
   problems: Problem[];
   steps: Steps;
-  dryRun: UseQueryResult<unknown>;
+  dryRun: UseQueryResult<{ campaign: Campaign }>;
   saving: UseMutationResult<void, Error, SaveRequest>;
   edit: (change: Partial<Form>) => void;
   save: (request: SaveRequest) => void;
@@ -79,7 +80,7 @@ export function useEditor(initial: OpenWork): EditorState {
   const dryRun = useQuery({
     ...SNAPSHOT,
     queryKey: ["dry-run", id, saved?.etag, JSON.stringify(published)],
-    queryFn: () => putCampaign(id, published, { etag: saved?.etag ?? null, dryRun: true }),
+    queryFn: () => putTuned(id, published, { saved, dryRun: true }),
     enabled: steps.current === "review" && !formProblems.some(isError),
   });
   const saving = useMutation({

@@ -69,7 +69,7 @@ export function applyExperiment(
     return patch<Variant>({ ...stored, id, weight }, { payload, control: variant.shows === "nothing" || undefined });
   });
   const isGoalUntouched = isSameJson(form.goal, toExperimentForm(base).goal);
-  const goal = isGoalUntouched ? base.goal : buildGoal(form.goal, problems);
+  const goal = isGoalUntouched ? base.goal : buildGoal(form.goal, base.goal, problems);
   const needsGoal = !goal && variants.some(({ control }) => control);
   problems.push(...warningIf(needsGoal, "goal.event", "Without a goal, the control group cannot be compared."));
   return { definition: patch(base, { variants: variants.length > 0 ? variants : undefined, goal }), problems };
@@ -83,12 +83,12 @@ function buildPayload(content: ContentForm, main: Engagement, path: string, prob
   return engagement.payload;
 }
 
-function buildGoal(form: ExperimentForm["goal"], problems: Problem[]): Goal | undefined {
+function buildGoal(form: ExperimentForm["goal"], base: Definition["goal"], problems: Problem[]): Goal | undefined {
   const event = form.event.trim();
   if (event === "") return undefined;
   const match = buildCondition(form.match, "goal.match", problems);
   const within = tryParse(problems, "goal.within", () => parseDuration(form.within, { max: "365d" }));
-  return { event, match: isSameJson(match, {}) ? undefined : match, within };
+  return { ...base, event, match: isSameJson(match, {}) ? undefined : match, within };
 }
 
 /** Adds a variant. A control group starts with 10 %, and the other variants share the rest equally. */

@@ -4,6 +4,7 @@ import { putCampaign } from "@/api/campaigns";
 import { hasStatus } from "@/api/errors";
 import type { Campaign, Definition } from "@/api/types";
 import { asBuiltIn } from "@/features/content/payload";
+import { withTuning } from "@/features/experiments/tuning";
 import { describeCampaign } from "@/features/targeting/describe";
 import { Dialog } from "@/ui/Dialog";
 import { Notice, Warnings } from "@/ui/Notice";
@@ -33,7 +34,8 @@ async function planChange(id: string, source: Definition): Promise<Plan> {
     throw new Error(`The campaign ${id} was ended or deleted, and cannot be changed.`);
   const definition = withDraft(withoutSurveySteps(source), current?.campaign.draft ?? true);
   const { campaign } = await putCampaign(id, definition, { etag: current?.etag ?? null, dryRun: true });
-  return { current, definition, result: campaign };
+  // An edit that omits the tuning keeps it.
+  return { current, definition: withTuning(definition, campaign.goal?.tuning), result: campaign };
 }
 
 const isUnchanged = ({ current, result }: Plan): boolean => current?.campaign.revision === result.revision;

@@ -56,6 +56,7 @@ export function describeSettings(definition: Definition, followed: Campaign[] = 
     "Ask again": again && "Users who completed or dismissed it get it again",
     Variants: variants && describeVariants(variants),
     Goal: goal && describeGoal(goal),
+    "Confidence interval": goal?.tuning && `Tuned for ${plural(goal.tuning, "user")}`,
     "Remembered answers": remember && formatList(remember.map((id) => numbers.get(id) ?? id)),
     "Personalised with": personalize && formatList(personalize.map(describeValue), "and", Infinity),
     ...describeDelivery(engagement),
