@@ -3,7 +3,19 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { openBrowser } from "./lib/browser.mjs";
-import { button, checkPage, download, expectText, field, link, openConsole, region, section } from "./lib/console.mjs";
+import {
+  button,
+  checkPage,
+  download,
+  expectText,
+  field,
+  link,
+  openConsole,
+  putCampaign,
+  region,
+  section,
+} from "./lib/console.mjs";
+import { People } from "./lib/console-people.mjs";
 import { startNode } from "./lib/node.mjs";
 import { ADMIN_KEY, token } from "./lib/tokens.mjs";
 import { startPages } from "./lib/ui-site.mjs";
@@ -82,6 +94,76 @@ test("an NPS survey is begun from an email and finished in the app", async (t) =
   await app.goto(row[2]);
   await button(app, "Open the survey").click();
   await app.getByRole("heading", { name: "You have already answered this survey." }).waitFor();
+});
+
+test("an email survey opens from its link, and not in the app", async (t) => {
+  const app = await openSite(t, { tag: tagFor("cy") });
+  const page = await openConsole(t, browser, node, { path: "/templates", key: ADMIN_KEY });
+  await page.getByRole("link", { name: "Email survey" }).click();
+  await launch(page, "Only through personal links");
+  // The app would get the survey no later than a campaign that is launched after it.
+  await putCampaign(node.api, "later", { kind: "banner", title: "Later" });
+  await region(app, "Later").waitFor();
+  assert.equal(await node.api.delivery("cy", "email-survey"), null);
+
+  await button(page, "Share").click();
+  await field(page, "User IDs").fill("cy");
+  const { text } = await download(page, () => button(page, "Download 1 link").click());
+  await app.goto(text.match(/http[^,]+/)[0].replace("#", "?answer=9#"));
+  await button(app, "Confirm and continue").click();
+  await app.getByRole("heading", { name: "What is the main reason" }).waitFor();
+  await node.api.call("DELETE", "/v1/campaigns/later");
+});
+
+test("a reminder leaves out the users who have answered", async (t) => {
+  const own = await startNode();
+  const people = new People(own);
+  const questions = ["a", "b"].map((id) => ({ id, type: "text", title: "Why?" }));
+  const survey = { kind: "survey", questions };
+  await putCampaign(own.api, "why", survey);
+  const page = await openConsole(t, browser, own, { path: "/campaigns/why", key: ADMIN_KEY });
+  t.after(() => {
+    people.close();
+    return own.remove();
+  });
+  const users = ["done", "merged", "deleted", "partial", "closed", "silent"];
+  const batch = users.map((userId) => ({ type: "identify", userId, traits: { email: `${userId}@example.com` } }));
+  await own.api.call("POST", "/v1/batch", { body: { batch } });
+  for (const user of ["done", "old-id", "deleted"]) await people.answer(user, "why", 2, { a: "x", b: "y" });
+  await people.answer("partial", "why", 1, { a: "x" });
+  await people.dismiss("closed", "why");
+  await own.api.call("POST", "/v1/users/merged/merge", { body: { from: "old-id" } });
+  assert.equal((await own.api.call("DELETE", "/v1/campaigns/why/responses/deleted")).status, 204);
+  async function expectLinks(expected) {
+    const { text } = await download(page, () => button(page, `Download ${expected.length} links`).click());
+    assert.deepEqual(text.match(/(?<=\n)[\w-]+/g), expected);
+  }
+
+  await button(page, "Share").click();
+  await field(page, "User IDs").fill([...users, "old-id"].join("\n"));
+  await page.route("**/v1/audiences/users", (route) => route.fulfill({ status: 429 }), { times: 1 });
+  await field(page, "Only users who have not answered").check();
+  await button(page, "Try again").waitFor();
+  assert.ok(await button(page, "Download 0 links").isDisabled());
+  await button(page, "Try again").click();
+  await expectLinks(["closed", "silent"]);
+
+  await field(page, "User IDs").fill(batch.map(({ traits }) => traits.email).join("\n"));
+  await button(page, "Look up users by email").click();
+  await field(page, "Include users who stopped partway").check();
+  await expectLinks(["partial", "closed", "silent"]);
+  await checkPage(page, "share-reminder");
+  await field(page, "Count answers from").fill("2999-01-01");
+  await expectLinks(users);
+
+  await putCampaign(own.api, "why", survey, { engagement: { window: "90d" } });
+  await expectText(page.getByRole("dialog"), "the last 90 days");
+  await field(page, "Count answers from").fill("");
+  await expectLinks(["partial", "closed", "silent"]);
+  await field(page, "Only users who have not answered").uncheck();
+  await page.clock.setFixedTime(Date.now() + 91 * 86_400_000);
+  await field(page, "Only users who have not answered").check();
+  await expectText(page.getByRole("dialog"), "0 of 6 users");
 });
 
 test("the script tag has the public address", async (t) => {

@@ -20,6 +20,10 @@ function openedByUser({ definition, ...rest }: Template): Template {
   return { ...rest, definition: { ...definition, on_request: "repeat", automatic: false } };
 }
 
+function openedByLink({ definition, ...rest }: Template): Template {
+  return { ...rest, definition: { ...definition, automatic: false } };
+}
+
 function view(payload: Payload, options?: Partial<Engagement>): Engagement {
   return { payload: { ...payload, lang: "en" }, ...options };
 }
@@ -37,6 +41,7 @@ const nps = survey(
   rating("nps", "How likely are you to recommend us to a friend?", "Not at all likely", "Very likely"),
   comment("What is the main reason for your score?"),
 );
+const email = { payload: nps.payload };
 const csat = survey(
   rating("csat", "How satisfied are you with your experience?", "Very dissatisfied", "Very satisfied"),
   comment("What could we do better?"),
@@ -103,6 +108,7 @@ export const TEMPLATE_GROUPS = {
     template("ces", "Effort survey (CES)", "Find out how easy a task was.", ces),
     template("poll", "Poll", "Ask one question with a few choices.", poll),
     openedByUser(template("feedback", "Feedback button", "Opens whenever a user clicks your button.", feedback)),
+    openedByLink(template("email", "Email survey", "Send personal links. It is not shown in your app.", email)),
   ],
   Messages: [
     template("banner", "Banner", "Announce news across the page.", banner),

@@ -3,6 +3,7 @@ import { useNavigate } from "react-router";
 import { hasStatus } from "@/api/errors";
 import type { Campaign, Definition } from "@/api/types";
 import { asBuiltIn } from "@/features/content/payload";
+import { withTuning } from "@/features/experiments/tuning";
 import { DefinitionDiff } from "@/features/history/DefinitionDiff";
 import { withDraft } from "@/features/history/stored";
 import { AudienceEstimate } from "@/features/targeting/AudienceEstimate";
@@ -11,7 +12,7 @@ import { formatDateTime, plural } from "@/lib/format";
 import { campaignPath } from "@/lib/paths";
 import { Button } from "@/ui/Button";
 import { Checkbox } from "@/ui/Field";
-import { ErrorNotice } from "@/ui/Notice";
+import { ErrorNotice, Notice } from "@/ui/Notice";
 import { Card } from "@/ui/Page";
 import { ProblemList } from "./ProblemList";
 import { toProblem } from "./problems";
@@ -39,6 +40,7 @@ export function ReviewStep({ editor }: { editor: EditorState }): ReactNode {
   const navigate = useNavigate();
   const launched = isLaunched(work) ? work.saved : null;
   const publish = (): void => editor.save({ work, isDraft: false, onSaved: () => navigate(campaignPath(id)) });
+  const isLinkOnly = definition.automatic === false && !definition.on_request;
   return (
     <>
       <Card
@@ -57,6 +59,9 @@ export function ReviewStep({ editor }: { editor: EditorState }): ReactNode {
           {launched ? "Publish changes" : "Launch"}
         </Button>
       </Card>
+      {isLinkOnly && !launched && (
+        <Notice>It is not shown in your app. After the launch, press Share to create personal links.</Notice>
+      )}
       <ProblemList editor={editor} tone="danger" />
       <ProblemList editor={editor} tone="warning" />
       {/* Publishing resolves a conflict in its own dialog. */}
@@ -75,8 +80,8 @@ export function ReviewStep({ editor }: { editor: EditorState }): ReactNode {
         isAsked={!launched && asBuiltIn(definition.engagement.payload)?.kind === "survey"}
         onChange={(targeting) => editor.edit({ targeting })}
       />
-      <ReviewSummary id={id} definition={definition} />
-      <AudienceEstimate definition={definition} />
+      <ReviewSummary id={id} definition={withTuning(definition, dryRun.data?.campaign.goal?.tuning)} />
+      {!isLinkOnly && <AudienceEstimate definition={definition} />}
     </>
   );
 }

@@ -16,6 +16,7 @@ import { Segmented, Select, TextField } from "@/ui/Field";
 import { Notice, Warnings } from "@/ui/Notice";
 import { createTokens, LINK_COLUMN, TOKEN_COLUMN, toMailMerge } from "./links";
 import { ratingHtml } from "./ratingHtml";
+import { useReminder } from "./useReminder";
 
 const PARTS = { links: "Personal links", email: "Rating in an email", page: "Public page" };
 const EXPIRIES = { "1d": "1 day", "7d": "7 days", "14d": "14 days", "30d": "30 days", "90d": "90 days" };
@@ -32,7 +33,8 @@ export function ShareDialog({ campaign, onClose }: { campaign: Campaign; onClose
   const pageUrl = `${(public_url ?? NODE_URL.href).replace(/\/+$/, "")}/s`;
   const [part, setPart] = useState<keyof typeof PARTS>("links");
   const [expires, setExpires] = useState<keyof typeof EXPIRIES>("30d");
-  const { fields, list, users, isReady, warning, lookup } = useUserList();
+  const { fields, list, users: listed, isReady, warning, lookup } = useUserList();
+  const { fields: reminderFields, users } = useReminder(campaign, listed);
   const download = useMutation({
     mutationFn: async () => {
       const { tokens, warnings } = await createTokens(campaign.id, users, expires);
@@ -45,7 +47,7 @@ export function ShareDialog({ campaign, onClose }: { campaign: Campaign; onClose
   const action = {
     label: download.isPending ? "Creating links…" : `Download ${plural(users.length, "link")}`,
     run: download.mutate,
-    isDisabled: !isReady,
+    isDisabled: !isReady || users.length === 0,
   };
   const hasForm = part === "links" && canCreateLinks;
   return (
@@ -72,6 +74,7 @@ export function ShareDialog({ campaign, onClose }: { campaign: Campaign; onClose
       {hasForm && (
         <>
           {fields}
+          {reminderFields}
           <div className="targeting-short">
             <Select label="Links expire after" options={EXPIRIES} value={expires} onChange={setExpires} />
           </div>
