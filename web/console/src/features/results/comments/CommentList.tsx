@@ -39,7 +39,7 @@ export function CommentList({ data, fields, search }: CommentListProps): ReactNo
         <strong>
           {found ? `${plural(found.responses, "comment contains", "comments contain")} “${search}”` : "Newest comments"}
         </strong>
-        {headline && score != null && ` · ${headline.label} ${headline.format(score)}`}
+        {headline && score != null && ` · ${headline.label}\u00a0${headline.format(score)}`}
       </p>
       <Loaded query={page}>
         {() =>

@@ -60,7 +60,9 @@ export function TopicTable(props: TopicTableProps): ReactNode {
         ) : (
           label
         )}
-        <div className="muted small">{keywords.join(", ")}</div>
+        <div className="muted small" title={keywords.join(", ")}>
+          {keywords.join(", ")}
+        </div>
       </div>
     );
   }
