@@ -53,13 +53,15 @@ export function TopicTable(props: TopicTableProps): ReactNode {
     const label = name ?? "No topic";
     return (
       <div className="user-text topic-name">
-        {count > 0 ? (
-          <ResponsesLink filter={filter} within={hasComment}>
-            {label}
-          </ResponsesLink>
-        ) : (
-          label
-        )}
+        <div>
+          {count > 0 ? (
+            <ResponsesLink filter={filter} within={hasComment}>
+              {label}
+            </ResponsesLink>
+          ) : (
+            label
+          )}
+        </div>
         <div className="muted small" title={keywords.join(", ")}>
           {keywords.join(", ")}
         </div>
