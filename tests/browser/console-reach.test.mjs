@@ -200,7 +200,7 @@ const EXAMPLES = [
       ends_at: at(9),
       trigger: { event: "checkout", count: 3, delay: "10s", expires: "2h", match: { total: 9 } },
       stop_after: { completed: 11, dismissed: 12, shown: 13, offered: 14 },
-      goal: { event: "export", within: "5d", match: { format: "pdf" } },
+      goal: { event: "export", within: "5d", tuning: 800, match: { format: "pdf" } },
       variants: [
         { id: "own", weight: 90, payload: { ...SURVEY, where: "/home" } },
         { id: "none", weight: 10, control: true },
@@ -234,7 +234,7 @@ const EXAMPLES = [
         shown: "shown to 13",
         offered: "offered to 14",
       },
-      CampaignGoal: { event: "export event", within: "within 5 days", match: "format is pdf" },
+      CampaignGoal: { event: "export event", within: "within 5 days", tuning: "Tuned for 800 users", match: "format is pdf" },
       CampaignVariant: {
         id: "and none",
         weight: "90%",
