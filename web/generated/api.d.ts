@@ -2247,6 +2247,7 @@ export interface components {
         };
         SummaryAnswer: {
             attributes: string[];
+            expired_before?: number | null;
             groups: components["schemas"]["SummaryGroup"][];
             omitted?: number | null;
             progress: {

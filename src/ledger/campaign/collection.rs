@@ -37,6 +37,9 @@ pub(crate) struct Collection {
     /// When an upgrade enabled the recording of moves, or 0 if every merge has recorded them.
     #[serde(default)]
     pub moves_since: LedgerTime,
+    /// The highest cutoff of retention under the settings before the one in `expiry`.
+    #[serde(default)]
+    pub earlier_cutoff: LedgerTime,
 }
 impl_extensible!(
     Collection,
@@ -54,7 +57,12 @@ impl Collection {
     }
 
     fn fits_5_fields(&self) -> bool {
-        self.removed.is_empty() && self.moves_since == LedgerTime(0)
+        self.removed.is_empty() && self.moves_since == LedgerTime(0) && self.earlier_cutoff == LedgerTime(0)
+    }
+
+    /// Returns the time before which retention has deleted responses under any setting, or 0.
+    pub fn expired_before(&self) -> LedgerTime {
+        self.earlier_cutoff.max(self.expiry.latest.cutoff)
     }
 
     /// Returns whether the campaign had stored a response.

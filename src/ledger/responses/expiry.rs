@@ -40,6 +40,9 @@ impl Ledger {
             };
             self.storage_effects.has_erased |= self.outcomes.clear_data(from..=LedgerTime(until.0 - 1), None, is_response);
         }
+        if expiry.set_at != latest.set_at && self.settings.version.keeps_highest_cutoff() {
+            self.campaigns.collection.earlier_cutoff = self.campaigns.collection.expired_before();
+        }
         let has_fallen = expiry.set_at == latest.set_at && expiry.cutoff < latest.cutoff;
         self.campaigns.collection.expiry = if has_fallen && self.settings.version.keeps_highest_cutoff() && !mutant!(RetentionCutoffFalls) {
             ExpiryProgress { latest, cleared_until: until.max(from) }

@@ -76,6 +76,8 @@ pub enum TargetingQuery {
         user: UserId,
         key: ResponseKey,
     },
+    /// The highest cutoff that retention has ever applied.
+    ExpiredBefore,
 }
 
 /// The result of a [`TargetingQuery`].
@@ -127,6 +129,7 @@ pub enum TargetingReply {
     Expiry(Expiry),
     MergeTargets(Vec<Vec<UserId>>),
     FormerKeys(Vec<ResponseKey>),
+    ExpiredBefore(LedgerTime),
 }
 
 impl TargetingQuery {
@@ -150,6 +153,7 @@ impl TargetingQuery {
             | TargetingQuery::Link(_)
             | TargetingQuery::Lookup(_)
             | TargetingQuery::Expiry
+            | TargetingQuery::ExpiredBefore
             | TargetingQuery::MergeTargets(_)
             | TargetingQuery::FormerKeys { .. }
             | TargetingQuery::History(_)
@@ -177,7 +181,7 @@ impl TargetingQuery {
             TargetingQuery::ForVisitors | TargetingQuery::RuleVersion => Version::REQUESTS,
             TargetingQuery::Link(_) | TargetingQuery::Lookup(_) => Version::LOOKUPS,
             TargetingQuery::Expiry => Version::DELETIONS,
-            TargetingQuery::MergeTargets(_) | TargetingQuery::FormerKeys { .. } => Version::EXACT_DELETIONS,
+            TargetingQuery::MergeTargets(_) | TargetingQuery::FormerKeys { .. } | TargetingQuery::ExpiredBefore => Version::EXACT_DELETIONS,
             TargetingQuery::Triggers { .. } | TargetingQuery::Attributes(_) | TargetingQuery::Explain(_) | TargetingQuery::Audit { .. } => {
                 Version::TARGETING
             }
@@ -224,6 +228,7 @@ impl Ledger {
             TargetingQuery::Capacity => TargetingReply::Capacity(self.capacity()),
             TargetingQuery::History(query) => TargetingReply::History(self.query_history(query, at)),
             TargetingQuery::Expiry => TargetingReply::Expiry(self.campaigns.collection.expiry.latest),
+            TargetingQuery::ExpiredBefore => TargetingReply::ExpiredBefore(self.campaigns.collection.expired_before()),
             TargetingQuery::MergeTargets(ids) => TargetingReply::MergeTargets(ids.iter().map(|id| self.merge_targets(id)).collect()),
             TargetingQuery::FormerKeys { user, key } => TargetingReply::FormerKeys(self.former_keys(user, key)),
             TargetingQuery::Link(query) => TargetingReply::Link(self.link_state(query, at)),

@@ -38,6 +38,10 @@ pub struct SummaryBody {
     /// The sum of `responses` over the values that `top` leaves out. Present only with `top`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub omitted: Option<u64>,
+    /// Retention has deleted the responses from before this time, under the current or an earlier setting. Present only
+    /// if the campaign is older.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expired_before: Option<u64>,
 }
 
 /// The responses of one period and attribute value.
@@ -110,7 +114,7 @@ pub async fn summary(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reque
     if top.is_some() && by.is_none() {
         return Err(input::bad("top", "requires `by`; hint: for example, `by=company&top=20`"));
     }
-    let (_, selection) = select(&api, &campaigns, &request, &query, by.as_deref()).await?;
+    let (campaign, selection) = select(&api, &campaigns, &request, &query, by.as_deref()).await?;
     let (questions, key) = (&selection.map.questions, by.as_deref().and_then(|by| by.strip_prefix(ANSWER_PREFIX)));
     if let Some(key) = key.filter(|key| !questions.is_empty() && questions.iter().all(|question| question.key != *key)) {
         warnings::warn_in_header(&request, format!("`by` names `{ANSWER_PREFIX}{key}`, but the campaign has no such question"));
@@ -126,7 +130,8 @@ pub async fn summary(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reque
     if !is_grouped {
         tally.groups.entry(GroupKey::default()).or_default();
     }
-    let body = json::line(&SummaryBody::new(&selection.map.questions, tally, interval, omitted));
+    let expired_before = Some(campaigns.expired_before().await?.0).filter(|cutoff| *cutoff > campaign.created_at.0);
+    let body = json::line(&SummaryBody { omitted, expired_before, ..SummaryBody::new(&selection.map.questions, tally, interval) });
     Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).content_type("application/json").body(body))
 }
 
@@ -147,7 +152,7 @@ fn read_grouping(query: &Query) -> Result<(Option<Interval>, Option<String>), Pr
 }
 
 impl SummaryBody {
-    fn new(questions: &[MappedQuestion], tally: Tally, interval: Option<Interval>, omitted: Option<u64>) -> SummaryBody {
+    fn new(questions: &[MappedQuestion], tally: Tally, interval: Option<Interval>) -> SummaryBody {
         // A tally's lists end after the last question that has a count.
         let progress_of = |index: usize| tally.progress.get(index).copied().unwrap_or_default();
         let is_used = |index: usize| {
@@ -175,7 +180,8 @@ impl SummaryBody {
             groups: tally.groups.iter().map(group).collect(),
             attributes: tally.attributes.iter().cloned().collect(),
             progress: progress.collect(),
-            omitted,
+            omitted: None,
+            expired_before: None,
         }
     }
 }

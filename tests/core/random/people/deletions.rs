@@ -203,3 +203,11 @@ fn cutoff_falls_only_with_a_new_setting() {
     let rounds = [(START, 500), (START, 100), (START, 600), (START + 1, 200)];
     assert_eq!(rounds.map(|(set_at, cutoff)| cluster.expire(set_at, cutoff)), [500, 500, 600, 200]);
 }
+
+#[test]
+fn longer_retention_period_keeps_the_time_that_was_deleted() {
+    let mut cluster = survey(Version::NEWEST);
+    cluster.wait(2 * DAY);
+    assert_eq!([(1, 900), (2, 500), (3, 700)].map(|(set_at, cutoff)| cluster.expire(set_at, cutoff)), [900, 500, 700]);
+    assert_eq!(cluster.query_all(&TargetingQuery::ExpiredBefore).next(), Some(TargetingReply::ExpiredBefore(LedgerTime(900))));
+}

@@ -8,7 +8,7 @@ import { DAY_MS, dayOf, formatDays } from "./filters/dates";
 import type { Filters } from "./filters/filter";
 import { previousPeriod } from "./filters/previous";
 import { activeTime, countAnswers, findMetric, formatMetric, type Metric, RESPONSES } from "./metrics";
-import { useSummary } from "./queries";
+import { useDeletedBefore, useSummary } from "./queries";
 import type { Choices, ResultQuestion } from "./questions/model";
 import { type Headline, headlineOf } from "./questions/score";
 import type { Group } from "./questions/view";
@@ -22,7 +22,6 @@ import {
   type Rate,
   responseRate,
 } from "./rates";
-import { useDeletedBefore } from "./retention";
 
 interface ResponseStatsProps {
   campaign: Campaign;

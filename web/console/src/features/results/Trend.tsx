@@ -23,10 +23,9 @@ import {
   valueLabel,
   valuesBySize,
 } from "./metrics";
-import { type Summary, useSummary } from "./queries";
+import { type Summary, useDeletedBefore, useSummary } from "./queries";
 import { LANGUAGE, type ResultQuestion } from "./questions/model";
 import type { Group } from "./questions/view";
-import { useDeletedBefore } from "./retention";
 
 /** A split with more groups than this opens as a table. */
 const LINES_MAX = 6;

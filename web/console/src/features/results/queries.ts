@@ -69,6 +69,12 @@ export function useSummary(
   return useScan(campaign, query && ["summary", query], load);
 }
 
+/** Returns the time before which retention has deleted responses: 0 if it has not, and undefined while this loads. */
+export function useDeletedBefore(campaign: Campaign): number | undefined {
+  const { data } = useSummary(campaign, {});
+  return data && (data.expired_before ?? 0);
+}
+
 export function useResponses(
   campaign: Campaign,
   selection: Selection | null,

@@ -1,1 +1,0 @@
-import{TemplateGallery as e}from"./TemplateGallery-m6O0CQpL.js";import{lt as t,vr as n}from"./index-DS6OeVQ9.js";var r=n();function i(){return r.jsx(t,{title:`New campaign`,description:`Choose a template. You can change everything before you launch it.`,children:r.jsx(e,{})})}export{i as default};
