@@ -76,6 +76,17 @@ test("a grid has one card, and the headline covers it or names its question", as
   await expectText(row, "Average 1.5 Speed");
 });
 
+test("a CSAT grid pools its rows, and counts a user who left it once", async (t) => {
+  const rows = ["Speed", "Design"].map((id) => rating(id, { same_page: true, score: "csat" }));
+  await putCampaign(node.api, "csat", survey({ id: "intro", type: "info", title: "Rate us" }, ...rows));
+  await people.answer("ann", "csat", 3, { intro: null, speed: 5, design: 1 });
+  await people.answer("bob", "csat", 0, { design: 2 });
+  await people.dismiss("bob", "csat");
+  const page = await open(t, "csat");
+  await expectText(stat(page, "CSAT"), "33.3% Rate us 3 ratings");
+  await expectText(region(page, "Funnel"), "responses. 2. Speed 1 50% 3. Design 2 100% 1 left on this page Completed");
+});
+
 test("a split by an answer names its choices, and links to their responses", async (t) => {
   const choices = ["web", "app"].map((id) => ({ id, text: `In the ${id}` }));
   await putCampaign(node.api, "split", survey(NPS, { id: "via", type: "some", title: "Where?", choices, optional: true }));

@@ -536,7 +536,7 @@ test("without a key, and with one of another role, every route refuses as descri
   for (const [route, good] of Object.entries(GOOD)) {
     await ask(route, { ...good, key: null }, 401);
     const isForReaders = ["GET /v1/events", "POST /v1/audiences/users", "POST /v1/audiences/lookup", "GET /v1/users", "GET /v1/attributes", "GET /v1/connections"].includes(route) || route.includes("outcomes") || /\/(answers|responses|summary|experiment|assignments)$/.test(route);
-    const isForBoth = ["GET /v1/users/{user}", "GET /v1/users/{user}/engagements", "GET /v1/users/{user}/engagements/{id}", "GET /v1/users/{user}/attributes", "GET /v1/users/{user}/campaigns", "GET /v1/campaigns", "GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions", "GET /v1/key"].includes(route);
+    const isForBoth = ["GET /v1/users/{user}", "GET /v1/users/{user}/engagements", "GET /v1/users/{user}/engagements/{id}", "GET /v1/users/{user}/attributes", "GET /v1/users/{user}/campaigns", "GET /v1/campaigns", "GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions", "GET /v1/key", "GET /v1/topics"].includes(route);
     if (!isForBoth && route !== "POST /v1/audiences/estimate") await ask(route, { ...good, key: isForReaders ? PUBLISH_KEY : READ_KEY }, 403);
   }
 });

@@ -32,7 +32,7 @@ impl Topics {
     /// Returns the name of each topic that one of the comments has.
     pub(super) fn find_in(&self, comments: &[String]) -> Vec<&str> {
         let mut found = BTreeSet::new();
-        for comment in comments {
+        for comment in comments.iter().filter(|comment| !is_address(comment.trim())) {
             found.extend(self.keywords.find_overlapping_iter(&fold_case(comment)).map(|keyword| keyword.pattern().as_usize()));
         }
         let indexes: BTreeSet<&usize> = found.into_iter().flat_map(|keyword| &self.by_keyword[keyword]).collect();
@@ -43,6 +43,12 @@ impl Topics {
     pub(super) fn bytes(&self) -> usize {
         self.keywords.memory_usage()
     }
+}
+
+/// Returns whether an answer is only an email address or a URL. `support@example.com` is not about support.
+fn is_address(answer: &str) -> bool {
+    let is_email = answer.split_once('@').is_some_and(|(_, domain)| domain.contains('.'));
+    answer.bytes().all(|byte| byte.is_ascii_graphic()) && (is_email || answer.contains("://"))
 }
 
 impl TryFrom<Vec<Topic>> for Topics {

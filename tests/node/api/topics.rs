@@ -55,8 +55,8 @@ async fn topics_group_and_select_existing_comments() {
     let with_text = |id: &str| json!({"kind": "survey", "questions": [pick, {"id": id, "type": "text", "title": "Why?"}]});
     survey.put_payload(&with_text("why")).await;
     for (user, data) in [
-        ("both", json!({"why": "Overpriced, \"expensive\" and SLOW"})),
-        ("choice", json!({"pick": "price", "$page": "/price"})),
+        ("both", json!({"why": "Overpriced, \"expensive\" and WON’T load"})),
+        ("choice", json!({"pick": "price", "why": "price@example.com", "$page": "/price"})),
         ("decomposed", json!({"why": "COU\u{302}T"})),
         ("japanese", json!({"why": "とても遅いです"})),
         ("unaccented", json!({"why": "cout"})),
@@ -67,7 +67,7 @@ async fn topics_group_and_select_existing_comments() {
     survey.put_payload(&with_text("role")).await;
     assert_eq!(counts(&survey).await, json!([[null, 6]]));
 
-    put(&api, "*", &json!([topic("Price", &["price", "expensive", "coût"]), topic("Speed", &["slow", "遅い"])])).await.ok(200);
+    put(&api, "*", &json!([topic("Price", &["price", "expensive", "coût"]), topic("Speed", &["won't load", "遅い"])])).await.ok(200);
     assert_eq!(counts(&survey).await, json!([[null, 2], ["Price", 3], ["Speed", 2]]));
     for (test, expected) in [
         (json!("Speed"), json!([["both"], ["japanese"]])),

@@ -58,12 +58,13 @@ const OPTIONAL_BODY_OPERATION: &str = "signOut";
 
 /// Common error statuses that an operation never returns, because it has no input, needs no quorum, allows every role,
 /// or reports errors per item.
-const NEVER: [(&str, &[&str]); 26] = [
+const NEVER: [(&str, &[&str]); 27] = [
     ("previewLink", &["403"]),
     ("previewSurvey", &["403"]),
     ("createSampleToken", &["503"]),
     ("listEvents", &["400", "503"]),
     ("getSettings", &["400"]),
+    ("getTopics", &["400", "403"]),
     ("cluster", &["400", "503"]),
     ("clusterFormats", &["400", "503"]),
     ("figures", &["400", "503"]),

@@ -156,8 +156,8 @@ pub(crate) fn fold_case(text: &str) -> String {
     if text.is_ascii() {
         return text.to_ascii_lowercase();
     }
-    // Some keyboards send an accent as a separate character.
-    let text = icu_normalizer::ComposingNormalizerBorrowed::new_nfc().normalize(text);
+    // Some keyboards send an accent as a separate character, and phones type a curly apostrophe.
+    let text = icu_normalizer::ComposingNormalizerBorrowed::new_nfc().normalize(text).replace('’', "'");
     // The round trip unites the forms that share a capital, such as `ß` and `ss`, or `ς` and `σ`.
     let lowercase = text.chars().flat_map(char::to_lowercase).flat_map(char::to_uppercase).flat_map(char::to_lowercase);
     // The Turkish `İ` leaves a combining dot, and Greek in capitals is written without accents.

@@ -3,7 +3,7 @@ import { formatNumber } from "@/lib/format";
 import type { Bar } from "./Bars";
 import type { Summary } from "./queries";
 import { numberedTitle, own, type ResultQuestion, stopTitlesOf } from "./questions/model";
-import { countsOf } from "./questions/view";
+import { countsOf, sum } from "./questions/view";
 
 function describeCounts(counts: Record<string, number>): string {
   const parts = Object.entries(counts).filter(([, count]) => count > 0);
@@ -17,7 +17,19 @@ export function questionBars(questions: ResultQuestion[], summary: Summary, isFi
     const { skipped = 0, left = 0, open = 0 } = own(summary.progress, question.key) ?? {};
     return { question, count: count + invalid + skipped, skipped, left, open };
   });
-  return rows.map(({ question, count, skipped, left, open }, index) => {
+  return rows.flatMap(({ question, count, skipped, left, open }, index) => {
+    if (question.type === "info" && question.isHeading) return [];
+    const page = rows.filter((row) => !row.question.isRemoved && row.question.page === question.page);
+    // Users answer a page's questions in any order, so its last row counts those who stopped anywhere on it.
+    if (page.length > 1 && !question.isRemoved) {
+      const stops = page.at(-1)?.question === question ? page : [];
+      const note = describeCounts({
+        skipped: question.type === "info" ? 0 : skipped,
+        "left on this page": sum(stops.map((row) => row.left)),
+        "still on this page": sum(stops.map((row) => row.open)),
+      });
+      return { label: numberedTitle(question), count, note };
+    }
     const isFirst = question.position === 0;
     const asked = count + left + open;
     const note = describeCounts({

@@ -27,7 +27,7 @@ export function frequentWords(texts: string[]): string[] {
   const split = wordSplitter();
   const counts = new Map<string, number>();
   for (const text of texts) {
-    const lowercase = text.slice(0, TEXT_LENGTH_MAX).replaceAll("İ", "i").toLowerCase();
+    const lowercase = text.slice(0, TEXT_LENGTH_MAX).normalize().replaceAll("İ", "i").toLowerCase();
     const words = split(lowercase.replace(ADDRESS, " ").replace(/['’]/g, " "));
     for (const word of new Set(words.map((word) => word.replace(KOREAN_PARTICLE, ""))))
       counts.set(word, (counts.get(word) ?? 0) + 1);

@@ -18,6 +18,8 @@ interface Base {
   key: string;
   title: string;
   position: number;
+  /** The number of the page of a survey. */
+  page?: number;
   /** The current main content does not have the question in this form. */
   isRemoved?: boolean;
 }
@@ -78,7 +80,8 @@ function gridAt(questions: Question[], position: number, text: (texts?: Texts) =
 
 function fromSurvey(question: Question, questions: Question[], text: (texts?: Texts) => string): ResultQuestion {
   const position = questions.indexOf(question);
-  const base = { id: question.id, key: question.id, title: text(question.title), position };
+  const page = questions.slice(0, position + 1).filter(({ same_page }) => !same_page).length;
+  const base = { id: question.id, key: question.id, title: text(question.title), position, page };
   switch (question.type) {
     case "rating": {
       const { score, low, high } = question;

@@ -39,12 +39,18 @@ export function gridTitle(rows: Rating[]): string {
   return rows[0]?.grid?.heading || formatList(titles, "and", 3);
 }
 
-/** Returns the mean of all answers to these ratings, rounded like the node's scores. */
-function meanOf(ratings: Rating[], group: Group | undefined): number | null {
+function pointsOf(rating: number, score: Rating["score"]): number {
+  if (score === "nps") return 100 * (Number(rating >= 9) - Number(rating <= 6));
+  return score === "csat" ? 100 * Number(rating >= 4) : rating;
+}
+
+/** Returns the score of all answers to these ratings, rounded like the node's scores. */
+function pooledScore(ratings: Rating[], score: Rating["score"], group: Group | undefined): number | null {
   const counts = ratings.flatMap((rating) => Object.entries(countsOf(group, rating).counts));
   const answers = sum(counts.map(([, count]) => count));
-  const points = sum(counts.map(([rating, count]) => Number(rating) * count));
-  return answers > 0 ? Math.round((100 * points) / answers) / 100 : null;
+  const points = sum(counts.map(([rating, count]) => pointsOf(Number(rating), score) * count));
+  const precision = score === "nps" || score === "csat" ? 10 : 100;
+  return answers > 0 ? Math.round((precision * points) / answers) / precision : null;
 }
 
 /** The score that stands for a survey. */
@@ -56,13 +62,18 @@ export interface Headline extends ScoreFormat {
   read: (group: Group | undefined) => number | null;
 }
 
-/** Returns the score of the main rating. If that is a plain rating in a grid, the score covers the whole grid. */
+/** Returns the score of the main rating. It covers the whole grid if all of its rows have that kind of score. */
 export function headlineOf(questions: ResultQuestion[]): Headline | undefined {
   const main = mainRating(questions);
   if (!main) return undefined;
-  const rows = main.score ? [] : gridRows(main, questions);
-  if (rows.length > 0)
-    return { ...scoreFormat(main), ratings: rows, subject: gridTitle(rows), read: (group) => meanOf(rows, group) };
+  const rows = gridRows(main, questions);
+  if (rows.length > 0 && rows.every(({ score }) => score === main.score))
+    return {
+      ...scoreFormat(main),
+      ratings: rows,
+      subject: gridTitle(rows),
+      read: (group) => pooledScore(rows, main.score, group),
+    };
   const isAmbiguous = currentRatings(questions).some((other) => other !== main && other.score === main.score);
   return {
     ...scoreFormat(main),
