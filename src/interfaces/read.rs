@@ -8,7 +8,6 @@ use tokio::sync::watch;
 
 use super::ShardStatus;
 use crate::ledger::Ledger;
-use crate::ledger::campaign::assignment_list::AssignmentPage;
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
@@ -18,10 +17,11 @@ use crate::ledger::model::version::Version;
 use crate::ledger::model::view::{DeliveryView, EngagementView, FeedState, MergeView, UserView};
 use crate::ledger::outcomes::log::OutcomePart;
 use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
-use crate::ledger::outcomes::past::PastView;
-use crate::ledger::privacy::export::ExportPage;
+use crate::ledger::reads::assignment_list::AssignmentPage;
+use crate::ledger::reads::export::ExportPage;
+use crate::ledger::reads::past::PastView;
+use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
-use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 
 /// A linearizable read failed because the shard has no leader or no quorum. Safe to retry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

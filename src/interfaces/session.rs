@@ -8,7 +8,6 @@
 use serde::{Deserialize, Serialize};
 
 use crate::ledger::Command;
-use crate::ledger::campaign::tags::Tags;
 use crate::ledger::model::command::{Ack, Attach, By, Defer, Departure, Key, Visibility};
 use crate::ledger::model::effect::Action;
 use crate::ledger::model::engagement::Payload;
@@ -17,6 +16,7 @@ use crate::ledger::model::reply::{AckReply, RequestReply};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 use crate::ledger::model::window::Window;
+use crate::ledger::targeting::tags::Tags;
 
 /// Identifies one attach of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -11,8 +11,8 @@ use super::{Read, ReadError, ShardStatus};
 use crate::ledger::model::engagement::{Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::time::LedgerTime;
+use crate::ledger::reads::query::TargetingReply;
 use crate::ledger::responses::query::ResponseReply;
-use crate::ledger::targeting::query::TargetingReply;
 use crate::ledger::{Applied, Command, Ledger};
 
 /// The data behind [`FakeShards`].

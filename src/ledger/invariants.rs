@@ -6,16 +6,16 @@ use std::collections::BTreeSet;
 use super::campaign::registry::CampaignFilter;
 use super::ledger::{Ledger, UserTotals};
 use super::merge::{Moved, Stage};
+use super::model::content::RecentContents;
 use super::model::ids::UserId;
 use super::model::reply::State;
 use super::outcomes::log::OutcomeLog;
-use super::storage::content::RecentContents;
+use super::storage::due_index::Expiry;
 use super::storage::store::KnownUser;
 use super::user::context::Context;
-use super::user::delivery::Delivery;
-use super::user::due::Expiry;
-use super::user::settled::Settled;
 use super::user::state::User;
+use super::user::state::delivery::Delivery;
+use super::user::state::settled::Settled;
 
 /// Describes a violated invariant.
 #[derive(Clone, Debug, PartialEq, Eq)]

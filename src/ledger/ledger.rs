@@ -6,11 +6,12 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 
+use super::apply::cleanup::Cleanup;
 use super::audit::AuditLog;
-use super::campaign::cleanup::Cleanup;
 use super::campaign::registry::{Campaigns, Moment};
 use super::campaign::revisions::History;
 use super::model::command::Command;
+use super::model::content::RecentContents;
 use super::model::effect::Effect;
 use super::model::ids::{UserId, WindowId};
 use super::model::limits::Settings;
@@ -18,13 +19,12 @@ use super::model::reply::{Applied, Reply};
 use super::model::time::LedgerTime;
 use super::model::view::Counts;
 use super::outcomes::log::{OutcomeLog, Spillable};
-use super::privacy::sign_outs::ErasedSignOuts;
 use super::responses::{ResponseChange, StorageEffects};
-use super::storage::content::RecentContents;
+use super::storage::due_index::Expiry;
 use super::storage::notes::Notes;
+use super::storage::sign_outs::ErasedSignOuts;
 use super::storage::store::Store;
 use super::user::context::Context;
-use super::user::due::Expiry;
 use super::user::state::User;
 
 /// The state machine of one shard.

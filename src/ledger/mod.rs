@@ -66,25 +66,21 @@
 //! - The **carry** is the time after settling during which a record also blocks redelivery in the next window.
 
 pub mod model;
-pub mod user;
-pub mod outcomes;
-pub mod responses;
-pub mod privacy;
-pub mod storage;
-mod quiet;
-pub mod campaign;
 pub mod targeting;
 pub mod personalize;
+pub mod outcomes;
 pub mod audit;
+pub mod responses;
+pub mod campaign;
+pub mod user;
 pub mod capacity;
+pub(crate) mod features;
 pub mod merge;
+pub mod storage;
 #[expect(clippy::module_inception, reason = "`Ledger` is the main type of this module")]
 pub mod ledger;
-mod dispatch;
-pub mod advance;
-mod takeover;
-mod inspect;
-pub mod search;
+pub(crate) mod apply;
+pub(crate) mod reads;
 pub mod invariants;
 
 pub use ledger::Ledger;
@@ -102,3 +98,9 @@ pub use self::outcomes::{log as outcome_log, outcome, past, readers};
 pub use self::storage::{notes, snapshot};
 #[doc(hidden)]
 pub use self::user::profile as person;
+#[doc(hidden)]
+pub use self::{apply::advance, reads::search};
+#[doc(hidden)]
+pub mod privacy {
+    pub use super::reads::export;
+}

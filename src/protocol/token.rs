@@ -17,8 +17,8 @@ use std::collections::HashMap;
 use std::ops::RangeInclusive;
 
 pub(crate) use self::issued::IssuedKind;
-use crate::ledger::campaign::tags::Tags;
 use crate::ledger::model::ids::{DeviceId, IdError, UserId};
+use crate::ledger::targeting::tags::Tags;
 
 /// The claims of a verified token.
 #[derive(Clone, Debug, PartialEq, Eq)]

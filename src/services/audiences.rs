@@ -10,11 +10,11 @@ use serde_json::Value;
 use crate::interfaces::{Read, ReadError};
 use crate::ledger::campaign::Audience;
 use crate::ledger::campaign::options::ROLLOUT_ALL;
-use crate::ledger::campaign::sample::{MemberQuery, Sample, SampleQuery, SampleTopic, TESTED_MAX};
 use crate::ledger::model::ids::{ShardId, UserId};
-use crate::ledger::targeting::lookup::{LookupPage, LookupQuery, SCANNED_MAX, normalize_address};
-use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
-use crate::ledger::targeting::usage::{AttributeUsage, ValueType};
+use crate::ledger::reads::lookup::{LookupPage, LookupQuery, SCANNED_MAX, normalize_address};
+use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
+use crate::ledger::reads::sample::{MemberQuery, Sample, SampleQuery, SampleTopic, TESTED_MAX};
+use crate::ledger::reads::usage::{AttributeUsage, ValueType};
 use crate::util::blocking;
 
 /// For an audience of 10 %, this sample has a relative standard error of 1.8 %.

@@ -7,11 +7,11 @@ use bytes::Bytes;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::ledger::campaign::{Audience, CampaignSpec, Change};
+use crate::ledger::features::writes::Identify;
 use crate::ledger::merge::MergeStep;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::responses::Response;
-use crate::ledger::targeting::writes::Identify;
 use crate::ledger::{Applied, Command};
 
 openraft::declare_raft_types!(

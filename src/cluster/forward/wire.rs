@@ -9,17 +9,17 @@ use serde::{Deserialize, Serialize};
 use crate::cluster::format;
 use crate::interfaces::calls::CallError;
 use crate::interfaces::read::{Answer, Query};
-use crate::ledger::campaign::assignment_list::AssignmentPage;
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::engagement::{Engagement, Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::reply::PublishReply;
 use crate::ledger::model::view::{DeliveryView, EngagementView, FeedState, MergeView, UserView};
 use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
-use crate::ledger::outcomes::past::PastView;
-use crate::ledger::privacy::export::ExportPage;
+use crate::ledger::reads::assignment_list::AssignmentPage;
+use crate::ledger::reads::export::ExportPage;
+use crate::ledger::reads::past::PastView;
+use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
-use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::ledger::{Applied, Command};
 
 /// Maximum size of a response.

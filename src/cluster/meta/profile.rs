@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::ledger::storage::extensible::impl_extensible;
+use crate::ledger::model::extensible::impl_extensible;
 
 /// A node's zone and role. Nodes of earlier versions have the default.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

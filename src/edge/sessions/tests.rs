@@ -16,13 +16,13 @@ use crate::interfaces::session::{AttachRefused, Attempt, DeviceMessage, Item, Ne
 use crate::interfaces::testing::LoneLedger;
 use crate::interfaces::{EffectSink as _, ProposeError};
 use crate::ledger::Command;
-use crate::ledger::campaign::tags::Tags;
 use crate::ledger::model::command::{Attach, By, Greeting, Key, Visibility};
 use crate::ledger::model::effect::{Action, CloseReason, WithdrawReason};
 use crate::ledger::model::engagement::{Payload, Scope, Targets};
 use crate::ledger::model::ids::EdgeId;
 use crate::ledger::model::limits::Settings;
 use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::targeting::tags::Tags;
 use crate::owner::limits::Limits;
 use crate::owner::payload_cache::PayloadCache;
 use crate::owner::session_message::SessionMessage;

@@ -13,7 +13,7 @@ use super::cluster::Cluster;
 use crate::http::state::Api;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::version::Version;
-use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
+use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 
 /// Short, because operators also run `engage status` during an outage.
 const SHARD_TIMEOUT: Duration = Duration::from_secs(2);

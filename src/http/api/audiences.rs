@@ -16,7 +16,7 @@ use crate::http::request::body::{self, BodyLimits};
 use crate::http::spec::openapi::{enums, schemas};
 use crate::http::state::{Api, CallError};
 use crate::ledger::model::ids::{ShardId, UserId};
-use crate::ledger::targeting::usage::ValueType;
+use crate::ledger::reads::usage::ValueType;
 use crate::protocol::api::estimate::{self, EstimateRequest, LookupKey, LookupRequest, UsersRequest};
 use crate::protocol::api::fields::BodyError;
 use crate::services::audiences::{self, AttributeList, Estimate, ListedAttribute, SampleError, SearchPosition};

@@ -10,7 +10,7 @@ use crate::http::problem::Problem;
 use crate::http::request::input::Query;
 use crate::http::state::{Api, CallError};
 use crate::ledger::audit::{AUDIT_ENTRIES_MAX, AuditEntry};
-use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
+use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 
 /// A successful request that changed or exported something.
 #[derive(Clone, Debug, Serialize, ToSchema)]

@@ -11,7 +11,7 @@ use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::view::{DeliveryView, EngagementView};
 use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind, Reason};
-use crate::ledger::outcomes::past::PastView;
+use crate::ledger::reads::past::PastView;
 
 /// Fills the gaps in the ledger's view of an engagement from outcomes. Most views are complete and need no extra read.
 ///

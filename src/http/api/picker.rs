@@ -11,9 +11,9 @@ use crate::http::problem::Problem;
 use crate::http::request::input;
 use crate::http::spec::openapi::{enums, schemas};
 use crate::http::state::{Api, CallError};
+use crate::ledger::features::picker::PickerView;
 use crate::ledger::model::reply::State;
-use crate::ledger::targeting::picker::PickerView;
-use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
+use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::ledger::{Command, Reply};
 use crate::protocol::code::Code;
 

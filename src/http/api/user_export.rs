@@ -19,7 +19,7 @@ use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::view::DeliveryView;
 use crate::ledger::outcomes::outcome::Outcome;
-use crate::ledger::privacy::export::{CampaignExport, UserState};
+use crate::ledger::reads::export::{CampaignExport, UserState};
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
 use crate::ledger::responses::{Response, ResponseKey};
 use crate::protocol::api::cursor::Cursor;

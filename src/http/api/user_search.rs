@@ -8,7 +8,7 @@ use crate::http::problem::Problem;
 use crate::http::request::input::Query;
 use crate::http::state::Api;
 use crate::ledger::model::ids::{ShardId, UserId};
-use crate::ledger::search;
+use crate::ledger::reads::search;
 use crate::protocol::code::Code;
 
 /// Default and maximum number of results.

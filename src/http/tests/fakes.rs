@@ -17,8 +17,8 @@ use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::time::Millis;
 use crate::ledger::model::view::{DeliveryView, EngagementView, FeedState, UserView};
 use crate::ledger::outcomes::outcome::{CursorExpired, Outcome, OutcomeKind};
-use crate::ledger::outcomes::past::PastView;
-use crate::ledger::search;
+use crate::ledger::reads::past::PastView;
+use crate::ledger::reads::search;
 use crate::ledger::{Applied, Command, Ledger};
 
 use crate::http::admin::cluster::Cluster;

@@ -4,17 +4,15 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use serde::{Deserialize, Serialize};
 
-use super::catalog::CatalogScope;
-use super::registry::{Campaigns, StoredCampaign};
-use super::selection::Subject;
+use super::registry::{Campaigns, CatalogScope, StoredCampaign};
+use crate::ledger::model::content::Content;
+use crate::ledger::model::extensible::impl_extensible;
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::responses::PendingDuplicate;
-use crate::ledger::responses::expiry::{ExpiryProgress, RemovedCampaign};
-use crate::ledger::responses::record::Collector;
-use crate::ledger::storage::content::Content;
-use crate::ledger::storage::extensible::impl_extensible;
+use crate::ledger::responses::deletion::{ExpiryProgress, RemovedCampaign};
+use crate::ledger::responses::import::Collector;
 
 /// The part of a shard's campaign state that concerns responses.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -105,7 +103,7 @@ impl Campaigns {
     }
 
     /// Returns whether a full store keeps the campaign from reaching more users.
-    pub(super) fn is_blocked(&self, stored: &StoredCampaign) -> bool {
+    pub(crate) fn is_blocked(&self, stored: &StoredCampaign) -> bool {
         self.collection.is_full && self.collects(stored)
     }
 
@@ -116,13 +114,7 @@ impl Campaigns {
         }
     }
 
-    /// Returns whether the store keeps the campaign from a user or visitor who has not been offered it.
-    pub(super) fn is_blocked_for(&self, id: &EngagementId, subject: &Subject<'_>) -> bool {
-        let is_full = self.collection.is_full || self.collection.blocks_visitors && subject.is_visitor;
-        is_full && self.by_id.get(id).is_some_and(|stored| self.collects(stored))
-    }
-
-    fn collects(&self, stored: &StoredCampaign) -> bool {
+    pub(crate) fn collects(&self, stored: &StoredCampaign) -> bool {
         stored.asks_for_responses || self.collection.answered.contains(&stored.snapshot.campaign.number)
     }
 

@@ -11,10 +11,10 @@ use super::assignment::Assignment;
 use super::registry::Campaigns;
 use super::{Campaign, CampaignEnd};
 use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::extensible::impl_extensible;
 use crate::ledger::model::ids::{EngagementId, EventName, UserId, VariantId};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
-use crate::ledger::storage::extensible::impl_extensible;
 use crate::ledger::targeting::condition::Condition;
 use crate::ledger::targeting::trigger::Trigger;
 
@@ -168,12 +168,12 @@ impl Campaign {
     }
 
     /// Returns whether users of this arm get a delivery. `None` is the only arm of a campaign without variants.
-    pub(super) fn delivers_to(&self, arm: Option<Arm>) -> bool {
+    pub(crate) fn delivers_to(&self, arm: Option<Arm>) -> bool {
         self.variant(arm).map_or(arm.is_none() && self.spec().options.variants.is_empty(), |variant| !variant.is_control)
     }
 
     /// Chooses a user's variant. The hash is seeded differently from the rollout's, so the two are independent.
-    pub(super) fn choose_arm(&self, user: &UserId) -> Option<Arm> {
+    pub(crate) fn choose_arm(&self, user: &UserId) -> Option<Arm> {
         let weights = || self.spec().options.variants.iter().map(|variant| u64::from(variant.weight));
         let seed = xxh3_64_with_seed(self.id().as_bytes(), self.number);
         let (position, mut end) = (xxh3_64_with_seed(user.as_bytes(), seed).checked_rem(weights().sum())?, 0);
@@ -190,7 +190,7 @@ impl Campaign {
     }
 
     /// Returns the goal from the launch until `within` after the campaign's end, unless the results are final.
-    pub(super) fn open_goal(&self, at: LedgerTime) -> Option<&Goal> {
+    pub(crate) fn open_goal(&self, at: LedgerTime) -> Option<&Goal> {
         let goal = self.spec().options.goal.as_ref().filter(|_| !self.spec().options.is_draft && self.winner.is_none())?;
         let ended_at = match self.ended {
             Some(CampaignEnd::Deleted(_) | CampaignEnd::Archived { .. }) => return None,
@@ -207,7 +207,7 @@ impl Campaigns {
     }
 
     /// Adds an assignment to the counters if `sign` is 1, or subtracts it if `sign` is -1.
-    pub(super) fn count_assignment(&mut self, number: u64, assignment: Assignment, sign: i64, at: LedgerTime) {
+    pub(crate) fn count_assignment(&mut self, number: u64, assignment: Assignment, sign: i64, at: LedgerTime) {
         let Some(campaign) = self.by_number(number).filter(|campaign| campaign.frozen_at().is_none()) else { return };
         let matures_at = campaign.spec().options.goal.as_ref().map(|goal| goal.matures_at(assignment.at));
         if assignment.crossed.is_some() {

@@ -1,39 +1,17 @@
-//! Campaigns: one engagement delivered to an audience of many users.
+//! Campaigns: one engagement delivered to an audience of many users. `features` applies them to each user.
 //!
 //! This file defines a [`Campaign`] and the rules for changing it. Every shard has a copy of each campaign in its
-//! [`registry`], along with its own [`totals`]. `deliveries` creates and updates each user's delivery, `collection`
-//! tracks which campaigns collect responses, and [`tags`] holds the token claims that an audience can select on.
-//! `selection` decides which users a campaign reaches, and [`explain`] puts that decision into words.
-//! `eligibility` applies it again until a delivery is shown, and [`sample`] counts an audience.
-//! `cleanup` frees the data that a withdrawn campaign leaves behind, and [`revisions`] keeps the history of edits.
-//! [`catalog`] lists the stored campaigns, and [`team`] has the settings that apply to all of them.
-//! [`experiment`] and `assignment` split users into variants, and [`follow_up`] lets an audience test earlier results.
-//! `participation` stores a user's data for both. `request` opens a campaign that the user asks for, `unfinished`
-//! counts the user once across such deliveries, and `checklist` keeps the ticks. [`link`] predicts what a link opens.
+//! [`registry`], along with its own [`totals`] and the counters of its [`experiment`]. `collection` tracks which
+//! campaigns collect responses, [`revisions`] keeps the history of edits, and [`team`] has the settings for all of them.
 
 pub mod registry;
-pub mod catalog;
-pub(super) mod cleanup;
 pub(super) mod collection;
-pub(super) mod deliveries;
-mod eligibility;
 mod encoding;
-pub(super) mod evaluated_change;
 pub mod experiment;
-mod assignment;
-pub mod assignment_list;
-pub mod follow_up;
-pub(super) mod participation;
+pub(super) mod assignment;
 pub mod options;
-mod request;
-pub mod link;
-pub(super) mod unfinished;
-mod checklist;
+pub(super) mod checklist;
 pub mod revisions;
-pub(super) mod selection;
-pub mod explain;
-pub mod sample;
-pub mod tags;
 pub mod team;
 pub mod totals;
 
@@ -281,7 +259,7 @@ impl Campaign {
     }
 
     /// Returns the `content_revision` that an edit to `spec` results in.
-    fn content_revision_after(&self, spec: &CampaignSpec) -> u64 {
+    pub(crate) fn content_revision_after(&self, spec: &CampaignSpec) -> u64 {
         if spec.has_same_content(self.spec()) { self.content_revision } else { self.revision + 1 }
     }
 
@@ -535,3 +513,9 @@ impl Campaign {
         self.is_deleted()
     }
 }
+#[doc(hidden)]
+pub use super::{
+    features::follow_up,
+    reads::{assignment_list, catalog, explain, link, sample},
+    targeting::tags,
+};

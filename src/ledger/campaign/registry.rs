@@ -4,33 +4,28 @@
 //! step regardless of the audience size. Each user is updated later, either by the user's next command or by the sweep,
 //! which visits users in batches.
 
-use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::catalog::CatalogScope;
+use serde::{Deserialize, Serialize};
+
 use super::checklist::Item;
 use super::collection::Collection;
 use super::experiment::{Arm, Counters, Variant};
 use super::revisions::LazyMap;
-use super::selection::Subject;
 use super::team::{Cap, TeamSettings};
 use super::totals::Totals;
 use super::{Audience, Campaign, CampaignEnd, CampaignReply, CampaignState, Change, changed};
+use crate::ledger::model::content::Content;
 use crate::ledger::model::effect::Round;
 use crate::ledger::model::engagement::{CHECKLIST_KIND, Engagement, Payload};
 use crate::ledger::model::ids::{EngagementId, UserId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
-use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::responses::layouts::Layouts;
 use crate::ledger::responses::questions::Question;
-use crate::ledger::storage::content::Content;
 use crate::ledger::targeting::condition::Condition;
-use crate::ledger::targeting::device::{DeviceFilter, web_only};
-use crate::ledger::user::delivery::Delivery;
-use crate::ledger::user::settled::Settled;
 
 /// Maximum number of campaigns that have not ended.
 pub const RUNNING_MAX: usize = 256;
@@ -52,7 +47,7 @@ const KIND_MAX_BYTES: usize = 32;
 /// All campaigns of a shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Campaigns {
-    pub(super) by_id: BTreeMap<EngagementId, StoredCampaign>,
+    pub(crate) by_id: BTreeMap<EngagementId, StoredCampaign>,
     meta: CampaignsMeta,
     pub collection: Collection,
     /// By campaign number. An entry changes only in a command that also changes its campaign.
@@ -70,7 +65,7 @@ pub(crate) struct Campaigns {
     /// Derived: all campaigns except the archived ones whose start time has been processed.
     pub(super) in_use: BTreeSet<EngagementId>,
     /// Derived: whether an active campaign has filled its quota.
-    has_filled: bool,
+    pub(crate) has_filled: bool,
     /// Derived: the earliest start time that has not been processed.
     next_start: Option<LedgerTime>,
     /// Derived: the ID of each campaign number.
@@ -78,7 +73,7 @@ pub(crate) struct Campaigns {
     /// Derived: the campaigns that a follow-up names, unless the follow-up is withdrawn.
     pub(crate) followed: BTreeSet<EngagementId>,
     /// Derived: the campaigns that a checklist's item requests, unless the checklist is withdrawn.
-    pub(super) in_checklists: BTreeSet<EngagementId>,
+    pub(crate) in_checklists: BTreeSet<EngagementId>,
     /// The campaigns that the current command removed. Empty between commands.
     removed: Vec<(Arc<Campaign>, bool)>,
     /// Whether the current command ended, archived or deleted a campaign. False between commands.
@@ -109,10 +104,10 @@ pub(crate) struct Sweep {
 
 /// A campaign with its state on this shard.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct StoredCampaign {
+pub(crate) struct StoredCampaign {
     pub snapshot: CampaignSnapshot,
     /// Derived: the content shared by the campaign's deliveries.
-    content: Content,
+    pub(crate) content: Content,
     /// Derived: the content of each variant that has its own payload.
     variant_contents: Vec<Option<Content>>,
     /// Derived: [`Campaign::remembered_questions`], which parses the payloads.
@@ -122,7 +117,7 @@ pub(super) struct StoredCampaign {
     /// Derived: [`Campaign::asks_for_responses`], which parses the payload.
     pub asks_for_responses: bool,
     /// Derived: [`Campaign::show_on`], which parses the payload.
-    show_on: Option<Condition>,
+    pub(crate) show_on: Option<Condition>,
     /// Derived: [`Campaign::checklist_items`], which parses the payloads.
     pub checklist_items: Vec<Vec<Item>>,
     /// Derived: the payload for listings.
@@ -132,9 +127,9 @@ pub(super) struct StoredCampaign {
 /// The part of a [`StoredCampaign`] that is written to snapshots.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct CampaignSnapshot {
-    pub(super) campaign: Arc<Campaign>,
+    pub(crate) campaign: Arc<Campaign>,
     /// Windows up to this ID belong to an earlier round, or to an earlier campaign with the same ID.
-    round_boundary: WindowId,
+    pub(crate) round_boundary: WindowId,
     totals: Totals,
     /// Whether the start time has passed and triggered a sweep.
     has_started: bool,
@@ -409,15 +404,10 @@ impl Campaigns {
     }
 
     /// Returns the campaign of a delivery, unless it was withdrawn.
-    pub(super) fn of(&self, content: &Content) -> Option<&StoredCampaign> {
+    pub(crate) fn of(&self, content: &Content) -> Option<&StoredCampaign> {
         let stored = self.by_id.get(&content.id())?;
         let campaign = &stored.snapshot.campaign;
         (Some(campaign.number) == content.campaign() && !campaign.is_withdrawn()).then_some(stored)
-    }
-
-    /// Returns the current content and end time for a delivery, or `None` if its campaign was withdrawn.
-    pub fn due_of(&self, delivery: &Delivery) -> Option<Due> {
-        self.of(&delivery.content).map(|stored| stored.due(delivery.arm))
     }
 
     /// Returns the scheduled end of a delivery's campaign.
@@ -448,12 +438,6 @@ impl Campaigns {
         stored.snapshot.campaign.spec().ends_at.filter(|_| stored.has_kind(&["banner", "toast", "modal"]))
     }
 
-    /// Returns whether a delivery's campaign has all the answers that its quota asks for, and the user has not begun it.
-    pub fn is_surplus(&self, delivery: &Delivery) -> bool {
-        let has_begun = delivery.step > 0 || delivery.data().is_some();
-        self.has_filled && !has_begun && self.of(&delivery.content).is_some_and(|stored| stored.snapshot.campaign.is_filled)
-    }
-
     /// Returns whether the delivery's campaign, if any, allows an offer in this state.
     pub fn may_offer(&self, content: &Content, state: State) -> bool {
         if content.campaign().is_none() {
@@ -468,32 +452,9 @@ impl Campaigns {
         })
     }
 
-    /// Returns whether a delivery's campaign has started and still targets the user.
-    pub fn targets_user(&self, content: &Content, subject: &Subject<'_>) -> bool {
-        self.of(content).map(|stored| &stored.snapshot.campaign).is_some_and(|campaign| {
-            let is_launched = has_started(campaign, subject.at) && !campaign.spec().options.is_draft;
-            is_launched && subject.stays_eligible(campaign)
-        })
-    }
-
     /// Returns whether a delivery's campaign is paused, or blocked by a full response store.
     pub fn is_paused(&self, content: &Content) -> bool {
         self.of(content).is_some_and(|stored| stored.snapshot.campaign.is_paused || self.is_blocked(stored))
-    }
-
-    /// Returns the running campaigns that target the user. An offline user gets only campaigns that list the user.
-    pub fn for_user(&self, subject: &Subject<'_>) -> Vec<EngagementId> {
-        let is_blocked = |id| self.is_blocked_for(id, subject);
-        let running = self.active().filter(|campaign| campaign.state(subject.at) == CampaignState::Running && !is_blocked(campaign.id()));
-        running.filter(|campaign| subject.is_selected_by(campaign)).map(|campaign| campaign.id().clone()).collect()
-    }
-
-    /// Returns the filter for the devices that may be offered a campaign.
-    pub fn device_filter(&self, id: &EngagementId, at: LedgerTime, version: Version) -> DeviceFilter {
-        let show_on = self.by_id.get(id).and_then(|stored| {
-            stored.show_on.clone().or_else(|| (version.knows_checklists() && stored.has_kind(&[CHECKLIST_KIND])).then(web_only))
-        });
-        DeviceFilter::new(show_on, at, version)
     }
 
     pub fn get(&self, id: &EngagementId) -> Option<&Arc<Campaign>> {
@@ -509,7 +470,7 @@ impl Campaigns {
         self.has_arrived(number) && self.by_number(number).is_none_or(|campaign| !campaign.keeps_user_state())
     }
 
-    pub(super) fn is_removed(&self, number: u64) -> bool {
+    pub(crate) fn is_removed(&self, number: u64) -> bool {
         self.has_arrived(number) && self.by_number(number).is_none()
     }
 
@@ -518,7 +479,7 @@ impl Campaigns {
     }
 
     /// Iterates over the campaigns that can still reach a user or count an event.
-    pub(super) fn active(&self) -> impl Iterator<Item = &Arc<Campaign>> {
+    pub(crate) fn active(&self) -> impl Iterator<Item = &Arc<Campaign>> {
         self.active.iter()
     }
 
@@ -543,47 +504,6 @@ impl Campaigns {
     /// Returns the scheduled start of a delivery's campaign.
     pub fn starts_at(&self, content: &Content) -> Option<LedgerTime> {
         self.of(content)?.snapshot.campaign.spec().starts_at
-    }
-
-    /// Returns until when a seen delivery blocks its campaign, using the campaign's current window length.
-    pub fn counts_until(&self, record: &Settled, version: Version) -> LedgerTime {
-        let starts_at = if version.repeats_from_answer(record.state) { record.times.settled_at } else { record.window.opened_at() };
-        let content = self.by_id.get(&record.id).filter(|stored| !stored.snapshot.campaign.is_withdrawn()).map(|stored| &stored.content);
-        match content {
-            Some(content) if content.is_forever() => LedgerTime(u64::MAX),
-            Some(content) => {
-                let snooze = content.snooze().filter(|_| record.state == State::Expired && version.snooze_delays_next_round());
-                let snoozed_until = snooze.map(|snooze| record.times.closes_at.min(record.times.settled_at.plus(snooze)));
-                content.window().map_or(record.times.closes_at, |window| starts_at.plus(window)).max(snoozed_until.unwrap_or_default())
-            }
-            None => record.times.closes_at,
-        }
-    }
-
-    /// Returns whether a record counts against the current campaign and round with this ID.
-    pub fn is_blocked_by(&self, id: &EngagementId, record: &Settled) -> bool {
-        if let (Some(past), Some(stored)) = (&record.campaign_delivery, self.by_id.get(id)) {
-            let campaign = &stored.snapshot.campaign;
-            let is_current_round = past.campaign_number == campaign.number && past.round >= campaign.round;
-            return record.reason != Some(Reason::Reset) && (is_current_round || mutant!(FormerTurnCounts));
-        }
-        let round_boundary = self.by_id.get(id).map(|stored| stored.snapshot.round_boundary).unwrap_or_default();
-        // Window IDs of different shards are not comparable. In a merge, the source shard therefore marks records that
-        // no longer count with `Reason::Reset`.
-        !record.is_of_campaign || record.reason != Some(Reason::Reset) && record.window > round_boundary
-    }
-
-    /// Returns whether a delivery expired unseen before the user's turn: before the campaign's current start time,
-    /// at an end time that has since been postponed, or after a trigger.
-    pub fn expired_prematurely(&self, id: &EngagementId, record: &Settled, version: Version) -> bool {
-        let starts_at = self.by_id.get(id).and_then(|stored| stored.snapshot.campaign.spec().starts_at);
-        let is_early = starts_at.is_some_and(|starts_at| record.times.settled_at < starts_at);
-        let was_premature = match record.campaign_delivery.filter(|_| version.tracks_campaign_deliveries()) {
-            Some(past) => !past.was_seen && (is_early || past.is_cut_off),
-            // Without a `campaign_delivery`, the record does not store whether the delivery was seen.
-            None => is_early,
-        };
-        record.state == State::Expired && was_premature
     }
 
     /// Returns the campaign's number if users can be added to its list, or the reason why not.
@@ -658,6 +578,14 @@ impl Campaigns {
         let stored = self.by_id.get(&content.id())?;
         stored.variant_contents.iter().flatten().chain([&stored.content]).find(|own| *own == content).cloned()
     }
+
+    /// Iterates over the campaigns in `scope`, in the order of their IDs. The cost of `Unarchived` does not depend on
+    /// the number of archived campaigns.
+    pub(crate) fn stored_in(&self, scope: CatalogScope) -> impl Iterator<Item = &StoredCampaign> {
+        let in_use = (scope == CatalogScope::Unarchived).then(|| self.in_use.iter().filter_map(move |id| self.by_id.get(id)));
+        let all = in_use.is_none().then(|| self.by_id.values());
+        in_use.into_iter().flatten().chain(all.into_iter().flatten()).filter(move |stored| scope.includes(&stored.snapshot.campaign))
+    }
 }
 
 /// Returns a JSON object with only the payload's `kind`, or an empty payload if it has none.
@@ -677,7 +605,7 @@ fn contents(campaign: &Campaign) -> (Content, Vec<Option<Content>>) {
     (Content::of(&campaign.engagement()), campaign.spec().options.variants.iter().map(content).collect())
 }
 
-fn has_started(campaign: &Campaign, at: LedgerTime) -> bool {
+pub(crate) fn has_started(campaign: &Campaign, at: LedgerTime) -> bool {
     campaign.spec().starts_at.is_none_or(|starts_at| starts_at <= at)
 }
 
@@ -722,7 +650,7 @@ impl StoredCampaign {
     }
 
     /// Returns whether the payload's `kind` is one of these.
-    fn has_kind(&self, kinds: &[&str]) -> bool {
+    pub(crate) fn has_kind(&self, kinds: &[&str]) -> bool {
         let kind = self.brief_payload.0.strip_prefix(br#"{"kind":""#).and_then(|rest| rest.strip_suffix(br#""}"#));
         kinds.iter().any(|known| kind == Some(known.as_bytes()))
     }
@@ -763,9 +691,25 @@ impl StoredCampaign {
         *before = campaign;
     }
 
-    fn due(&self, arm: Option<Arm>) -> Due {
+    pub(crate) fn due(&self, arm: Option<Arm>) -> Due {
         let content = arm.and_then(|arm| self.variant_contents.get(arm.index())?.as_ref()).unwrap_or(&self.content).clone();
         Due { content, ends_at: self.snapshot.campaign.spec().ends_at, is_deliverable: self.snapshot.campaign.delivers_to(arm) }
+    }
+}
+
+/// The campaigns that a listing includes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum CatalogScope {
+    All,
+    Unarchived,
+    Archived,
+}
+
+impl CatalogScope {
+    /// Returns whether a listing includes the campaign.
+    #[must_use]
+    pub fn includes(self, campaign: &Campaign) -> bool {
+        self == CatalogScope::All || (self == CatalogScope::Archived) == campaign.archived_at().is_some()
     }
 }
 

@@ -6,16 +6,15 @@ use std::sync::{Arc, OnceLock};
 use serde::{Deserialize, Serialize};
 
 use super::registry::Campaigns;
-use super::{Campaign, CampaignReply, CampaignSpec, Change};
+use super::{Campaign, CampaignSpec, Change};
 use crate::ledger::Command;
-use crate::ledger::ledger::Ledger;
+use crate::ledger::model::extensible::impl_extensible;
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::reply::Reply;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::responses::layouts::Layouts;
 use crate::ledger::responses::question_map::QuestionMap;
-use crate::ledger::storage::extensible::impl_extensible;
 
 /// Maximum number of stored revisions of one campaign.
 pub const REVISIONS_MAX: usize = 100;
@@ -62,7 +61,7 @@ pub struct Revision {
     pub author: Option<String>,
     pub spec: CampaignSpec,
     /// The [`Edit::id`] that saved it.
-    edit: Option<u64>,
+    pub(crate) edit: Option<u64>,
 }
 impl_extensible!(Revision);
 
@@ -96,7 +95,7 @@ pub(crate) struct History {
 
 /// A campaign's map, which is built on first use. It is derived state, so all values are equal.
 #[derive(Clone, Debug, Default)]
-pub(super) struct LazyMap(Arc<OnceLock<QuestionMap>>);
+pub(crate) struct LazyMap(Arc<OnceLock<QuestionMap>>);
 
 impl PartialEq for LazyMap {
     fn eq(&self, _: &LazyMap) -> bool {
@@ -149,7 +148,7 @@ impl History {
     }
 
     /// Returns the revisions of one campaign, newest first.
-    fn of(&self, campaign: u64) -> impl Iterator<Item = &Arc<Revision>> {
+    pub(crate) fn of(&self, campaign: u64) -> impl Iterator<Item = &Arc<Revision>> {
         self.revisions().rev().filter(move |revision| revision.campaign == campaign)
     }
 
@@ -160,7 +159,7 @@ impl History {
     }
 
     /// Appends a revision unless it is stored, and drops the oldest ones beyond the limits.
-    fn record(&mut self, revision: Revision) {
+    pub(crate) fn record(&mut self, revision: Revision) {
         let campaign = revision.campaign;
         if self.of(campaign).next().is_some_and(|newest| newest.revision >= revision.revision) {
             return;
@@ -189,109 +188,21 @@ impl History {
 }
 
 impl Campaigns {
-    fn stored_layouts(&self, number: u64) -> Layouts {
+    pub(crate) fn stored_layouts(&self, number: u64) -> Layouts {
         self.layouts.get(&number).map(|stored| Layouts::clone(stored)).unwrap_or_default()
     }
 
     /// Returns the stored layouts with the current ones, which are missing if the campaign was not edited under rule
     /// version 9.
-    fn layouts_of(&self, campaign: &Campaign) -> Layouts {
+    pub(crate) fn layouts_of(&self, campaign: &Campaign) -> Layouts {
         let mut layouts = self.stored_layouts(campaign.number);
         layouts.record_spec(campaign.spec(), campaign.content_revision, campaign.created_at);
         layouts
     }
 
     /// Returns the map for reading a campaign's remembered answers, if the rules use one.
-    pub(super) fn question_map(&self, id: &EngagementId, version: Version) -> Option<&QuestionMap> {
+    pub(crate) fn question_map(&self, id: &EngagementId, version: Version) -> Option<&QuestionMap> {
         let stored = self.by_id.get(id).filter(|_| version.reads_answers_as_seen())?;
         Some(stored.question_map.0.get_or_init(|| self.layouts_of(&stored.snapshot.campaign).shared_by_all_shards().pair().0))
-    }
-}
-
-impl Ledger {
-    /// Decides and applies a change on shard 0, and records the revision that it saves.
-    pub(crate) fn change_campaign(&mut self, id: &EngagementId, change: Change) -> CampaignReply {
-        let (change, edit) = match change {
-            Change::Edit(edit) => (edit.to_plain(), Some(edit)),
-            change => (change, None),
-        };
-        let (Change::Put(spec) | Change::Replace(spec), true) = (&change, self.settings.version.stores_revisions()) else {
-            return self.campaigns.change(id, change, self.moment());
-        };
-        let before = self.campaigns.get(id).filter(|before| !before.is_deleted()).cloned();
-        if let (Some(edit), Some(before)) = (&edit, &before)
-            && let Some(saved) = self.history.of(before.number).find(|saved| saved.edit == Some(edit.id))
-        {
-            return if saved.revision == 1 { CampaignReply::Created(Arc::clone(before)) } else { CampaignReply::Same(Arc::clone(before)) };
-        }
-        if edit.as_ref().is_some_and(|edit| !edit.precondition.holds(before.as_deref())) {
-            return CampaignReply::PreconditionFailed;
-        }
-        let revision = before.as_ref().map_or(1, |before| before.content_revision_after(spec));
-        let mut layouts = self.layouts_after(before.as_deref(), spec, revision);
-        if self.settings.version.drops_layouts() {
-            layouts.shrink();
-        } else if layouts.is_over_limit() {
-            return CampaignReply::TooManyLayouts;
-        }
-        let reply = self.campaigns.change(id, change, self.moment());
-        if let CampaignReply::Created(campaign) | CampaignReply::Changed(campaign) = &reply {
-            before.iter().for_each(|before| self.history.record(Revision::current(before)));
-            let (author, edit) = edit.map(|edit| (edit.author, edit.id)).unzip();
-            self.history.record(Revision { at: self.now, author, edit, ..Revision::current(campaign) });
-            self.campaigns.layouts.insert(campaign.number, Arc::new(layouts));
-        }
-        reply
-    }
-
-    /// Stores a campaign that shard 0 has changed, and records its layouts for this shard's follow-ups.
-    pub(crate) fn copy_campaign(&mut self, campaign: &Arc<Campaign>) {
-        let before = self.campaigns.by_number(campaign.number).cloned();
-        self.campaigns.upsert(Arc::clone(campaign), self.moment());
-        let is_edit = before.as_ref().is_some_and(|before| before.revision < campaign.revision);
-        if is_edit && self.settings.version.reads_answers_as_seen() {
-            let mut layouts = self.layouts_after(before.as_deref(), campaign.spec(), campaign.content_revision);
-            layouts.shrink();
-            self.campaigns.layouts.insert(campaign.number, Arc::new(layouts));
-        }
-    }
-
-    /// Returns the layouts after a campaign is saved with `spec`. A draft has no responses, so its layouts are left out.
-    fn layouts_after(&self, before: Option<&Campaign>, spec: &CampaignSpec, content_revision: u64) -> Layouts {
-        let mut layouts = before.map(|before| self.campaigns.stored_layouts(before.number)).unwrap_or_default();
-        let before = before.map(|before| (before.spec(), before.content_revision, before.created_at));
-        for (spec, revision, at) in before.into_iter().chain([(spec, content_revision, self.now)]) {
-            if spec.options.is_draft {
-                continue;
-            }
-            match self.settings.version.reads_answers_as_seen() {
-                true => layouts.record_spec(spec, revision, at),
-                false => layouts.record(&spec.engagement.payload, revision, at),
-            };
-        }
-        layouts
-    }
-
-    /// Runs a query as of `at`.
-    pub(crate) fn query_history(&self, query: &HistoryQuery, at: LedgerTime) -> HistoryReply {
-        match query {
-            HistoryQuery::Revisions { campaign, before } => {
-                let earlier = self.history.of(*campaign).filter(|saved| saved.revision < *before);
-                HistoryReply::Revisions(earlier.take(REVISIONS_PER_REPLY).cloned().collect())
-            }
-            HistoryQuery::Layouts(number) => {
-                let campaign = self.campaigns.by_number(*number).filter(|_| self.settings.version.reads_answers_as_seen());
-                let layouts =
-                    campaign.map_or_else(|| self.campaigns.stored_layouts(*number), |campaign| self.campaigns.layouts_of(campaign));
-                HistoryReply::Layouts(Arc::new(layouts))
-            }
-            HistoryQuery::DryRun(commands) => {
-                let mut scratch = Ledger { campaigns: self.campaigns.clone(), history: self.history.clone(), ..Ledger::default() };
-                // The real command would upgrade the rules.
-                scratch.settings.version = Version::NEWEST;
-                let last = commands.iter().fold(Reply::Done, |_, command| scratch.apply(command.clone(), at).reply);
-                HistoryReply::DryRun(Box::new(last))
-            }
-        }
     }
 }

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::registry::Campaigns;
 use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::extensible::impl_extensible;
 use crate::ledger::model::time::{LedgerTime, Millis};
-use crate::ledger::storage::extensible::impl_extensible;
 
 /// The highest `max` of a cap.
 pub const CAP_MAX: u8 = 20;

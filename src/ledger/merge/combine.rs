@@ -1,16 +1,17 @@
 //! Decides which delivery or record stays when both IDs of a merge have the same engagement.
 
-use super::{discarded_by_merge, is_blocking, is_done, is_final};
+use super::discarded_by_merge;
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::context::Context;
-use crate::ledger::user::delivery::{Delivery, Ending};
-use crate::ledger::user::requested::Origin;
-use crate::ledger::user::settled::Settled;
+use crate::ledger::user::settle::Ending;
 use crate::ledger::user::state::User;
+use crate::ledger::user::state::delivery::Delivery;
+use crate::ledger::user::state::request::Origin;
+use crate::ledger::user::state::settled::{Settled, is_blocking, is_done, is_final};
 
 impl User {
     /// Receives a record. A delivery that settled under the source also counts as settled for the target.

@@ -2,7 +2,7 @@
 //!
 //! All state of the source ID moves to the target ID in parts, possibly between shards. Later commands for the source
 //! are redirected to the target. Start with [`MergeStep`] and `User::merge`. `combine` decides which of two copies
-//! stays, `spread` handles device-scoped engagements, `aliases` maps the keys of replaced deliveries, and `redirect`
+//! stays, `spread` handles device-scoped engagements, and `campaigns` moves assignments and responses. `apply::redirect`
 //! decides which commands for the source reach the target.
 //!
 //! A merge survives a crash at any point:
@@ -12,34 +12,33 @@
 //! - Every step is idempotent.
 
 mod combine;
-mod redirect;
-pub(super) mod spread;
-pub(super) mod aliases;
+mod spread;
+mod campaigns;
 
-use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-use self::aliases::KeyAlias;
-use super::campaign::participation::Participation;
-use super::campaign::unfinished::Unfinished;
+use serde::{Deserialize, Serialize};
+
+use super::features::participation::Participation;
+use super::features::targeting::Targeting;
+use super::features::unfinished::Unfinished;
 use super::model::command::Key;
 use super::model::effect::{Action, CloseReason};
+use super::model::extensible::impl_extensible;
 use super::model::ids::{UserId, WindowId};
-use super::model::limits::Settings;
 use super::model::reply::{MergeReply, State};
-use super::model::time::{LedgerTime, Millis};
+use super::model::time::{LedgerTime, Millis, NEVER};
 use super::model::version::Version;
 use super::outcomes::outcome::Reason;
 use super::responses::{Response, ResponseKey};
-use super::storage::extensible::impl_extensible;
-use super::targeting::Targeting;
+use super::user::aliases::KeyAlias;
 use super::user::context::Context;
-use super::user::delivery::{Delivery, Ending};
-use super::user::due::NEVER;
-use super::user::profile::{GroupShown, Listing, Profile};
-use super::user::settled::Settled;
-use super::user::spread::Spread;
+use super::user::settle::Ending;
 use super::user::state::User;
+use super::user::state::delivery::Delivery;
+use super::user::state::profile::{GroupShown, Listing, Profile};
+use super::user::state::settled::Settled;
+use super::user::state::spread::Spread;
 
 /// Maximum number of items in one [`Part`].
 const PART_COUNT: usize = 64;
@@ -256,26 +255,6 @@ pub(crate) enum Stage {
 }
 
 impl User {
-    /// Returns the ID that this user was merged into, if any.
-    pub fn merged_into(&self) -> Option<&UserId> {
-        Some(&self.merged()?.into)
-    }
-
-    fn merged(&self) -> Option<&Merged> {
-        self.profile.as_ref()?.merged.as_ref()
-    }
-
-    /// Returns whether this user is the source of a merge that is still transferring items.
-    pub fn is_moving(&self) -> bool {
-        self.merged().is_some_and(|merged| merged.moving.is_some())
-    }
-
-    /// Returns the source ID and stage of each unfinished merge into this user.
-    pub fn open_merges(&self) -> impl Iterator<Item = (&UserId, Stage)> {
-        let merges = self.profile.iter().flat_map(|profile| &profile.merges);
-        merges.filter(|merge| merge.stage != Stage::Over).map(|merge| (&merge.from, merge.stage))
-    }
-
     /// Applies one merge step. `other` is the other ID of the merge.
     pub fn merge(&mut self, context: &mut Context<'_>, other: &UserId, step: &MergeStep) -> MergeReply {
         match step {
@@ -349,13 +328,6 @@ impl User {
         let shown_on = delivery.holders().iter().map(|holder| &holder.device).chain(delivery.former());
         let leases = shown_on.filter(|_| delivery.is_single_holder()).filter_map(|device| self.devices.get(device)?.lease_until);
         leases.max().unwrap_or_default()
-    }
-
-    /// Returns until when new deliveries wait for a merge in progress, which may bring the same engagements. The wait
-    /// is limited to one lease in case the source shard does not respond.
-    pub fn merge_wait_until(&self, settings: &Settings) -> Option<LedgerTime> {
-        let merges = self.profile.iter().filter(|_| settings.version.campaigns_wait_for_merge()).flat_map(|profile| &profile.merges);
-        merges.filter(|merge| matches!(merge.stage, Stage::Taking(_))).map(|merge| merge.at.plus(settings.lease)).max()
     }
 
     /// Closes the source's connections and converts its state into the list of items to transfer.
@@ -473,27 +445,6 @@ impl User {
             }
         }
     }
-
-    pub(super) fn remove_record(&mut self, context: &Context<'_>, record: &Settled) {
-        let carry = context.settings.window_carry;
-        let others: Vec<Settled> = self.settled.of(&record.id).filter(|other| other != record).collect();
-        self.settled.forget_all_of(&record.id, carry);
-        others.iter().for_each(|other| self.settled.insert(other, carry));
-    }
-}
-
-pub(super) fn is_done(state: State) -> bool {
-    matches!(state, State::Completed | State::Dismissed)
-}
-
-/// Returns whether a record ends the other ID's copy: the user completed or dismissed it, or it was withdrawn.
-pub(super) fn is_final(context: &Context<'_>, record: &Settled) -> bool {
-    let is_withdrawn = record.state == State::Withdrawn && matches!(record.reason, Some(Reason::Publisher | Reason::ResponseDeleted));
-    is_done(record.state) || is_withdrawn && context.settings.version.withdrawal_survives_merge() && !mutant!(MergeBringsBack)
-}
-
-pub(super) fn is_blocking(context: &Context<'_>, record: &Settled) -> bool {
-    record.times.is_blocking(context.at, context.settings.window_carry) && context.campaigns.is_blocked_by(&record.id, record)
 }
 
 /// Returns the ending for the copy that a merge discards.

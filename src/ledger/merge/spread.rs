@@ -1,17 +1,17 @@
 //! Merging device-scoped engagements. One of the two spreads continues for further devices, and each device keeps the
 //! progress that it made under either ID.
 
-use super::{discarded_by_merge, is_blocking, is_final};
+use super::discarded_by_merge;
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{EngagementId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 use crate::ledger::user::context::{Context, OutcomeSubject};
-use crate::ledger::user::delivery::Delivery;
-use crate::ledger::user::settled::{Settled, Times};
-use crate::ledger::user::spread::Spread;
 use crate::ledger::user::state::User;
+use crate::ledger::user::state::delivery::Delivery;
+use crate::ledger::user::state::settled::{Settled, Times, is_blocking, is_final};
+use crate::ledger::user::state::spread::Spread;
 
 impl User {
     /// Receives a spread from the source. It continues only if the target has no copy of its own.

@@ -1,28 +1,29 @@
 //! Commands that the ledger applies. They are safe to retry, except that a repeated `Notice`, `Test` or `StartPicker`
 //! runs again.
 
-use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use super::engagement::{Engagement, Payload};
+use super::extensible::impl_extensible;
 use super::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, NoteName, ReaderName, UserId, VariantId, WindowId};
 use super::limits::Settings;
 use super::time::Millis;
 use super::version::Version;
 use crate::ledger::audit::AuditEntry;
 use crate::ledger::campaign::revisions::Precondition;
-use crate::ledger::campaign::tags::Tags;
 use crate::ledger::campaign::team::TeamSettings;
 use crate::ledger::campaign::{Campaign, Change};
+use crate::ledger::features::writes::Identify;
 use crate::ledger::merge::MergeStep;
 use crate::ledger::outcomes::outcome::NoticeOutcome;
 use crate::ledger::responses::deletion::{Deletion, Expiry};
-use crate::ledger::storage::extensible::impl_extensible;
 use crate::ledger::targeting::Identity;
 use crate::ledger::targeting::attributes::AttributePatch;
 use crate::ledger::targeting::device::DeviceContext;
+use crate::ledger::targeting::tags::Tags;
 use crate::ledger::targeting::trigger::Track;
-use crate::ledger::targeting::writes::Identify;
 
 /// An input to the ledger. A command with a `user` field changes only that user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,7 +46,7 @@ pub enum Command {
     Forget { user: UserId },
     /// Appends the outcome of a fire-and-forget notice to the outcome feed. Returns [`super::reply::Reply::Done`].
     Notice { user: UserId, id: EngagementId, device: Option<DeviceId>, outcome: NoticeOutcome },
-    /// Runs timed work for at most [`crate::ledger::advance::ADVANCE_USERS_MAX`] users. Returns
+    /// Runs timed work for at most [`crate::ledger::apply::advance::ADVANCE_USERS_MAX`] users. Returns
     /// [`super::reply::Reply::Done`].
     Advance,
     /// A leader's first entry, created by [`Command::take_over`]. Installs the settings and gives every device a new

@@ -3,10 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::engagement::{Payload, Scope, SettleOn};
+use super::extensible::impl_extensible;
 use super::ids::{ConnectionId, EngagementId, UserId, VariantId, WindowId};
 use super::time::{LedgerTime, Millis};
 use super::window::Window;
-use crate::ledger::storage::extensible::impl_extensible;
 use crate::ledger::targeting::attributes::Value;
 
 /// An action for one connection of one user.

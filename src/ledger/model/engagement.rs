@@ -2,11 +2,12 @@
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::xxh3_64;
 
+use super::extensible::impl_extensible;
 use super::ids::{EngagementId, GroupName};
 use super::time::{LedgerTime, Millis};
 use super::version::Version;
-use crate::ledger::storage::extensible::impl_extensible;
 use crate::ledger::targeting::condition::Condition;
 
 /// The `kind` of a checklist's payload. The prefix avoids the payloads that apps call `checklist`.
@@ -162,4 +163,8 @@ pub enum Targets {
     Active,
     /// Every connected device; the first settling ack wins.
     All,
+}
+
+pub(crate) fn hash_of(data: &Payload) -> u32 {
+    (xxh3_64(&data.0) as u32).max(1)
 }

@@ -5,9 +5,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::extensible::impl_extensible;
 use super::time::Millis;
 use super::version::Version;
-use crate::ledger::storage::extensible::impl_extensible;
 
 /// The limits and timings of one shard's ledger.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

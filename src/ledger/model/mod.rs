@@ -2,6 +2,7 @@
 //!
 //! A [`command::Command`] goes in, and a [`reply::Reply`] and a list of [`effect::Effect`]s come out. Start with
 //! [`command`]. Read-only queries return the types in [`view`], and [`version`] defines the rule version gates.
+//! `content` packs an engagement for its deliveries, and `extensible` adds stored fields without breaking older versions.
 
 pub mod command;
 pub mod effect;
@@ -14,3 +15,5 @@ pub mod duration;
 pub mod version;
 pub mod view;
 pub mod window;
+pub(super) mod content;
+pub(crate) mod extensible;

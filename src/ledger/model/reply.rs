@@ -1,22 +1,23 @@
 //! Replies to commands. A reply is sent before the effects of its command.
 
-use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
 
 use super::command::Command;
 use super::effect::Effect;
+use super::extensible::impl_extensible;
 use super::ids::{EngagementId, UserId, WindowId};
 use super::time::LedgerTime;
 use super::window::Window;
 use crate::ledger::campaign::CampaignReply;
 use crate::ledger::campaign::team::TeamSettings;
+use crate::ledger::features::picker::PickerView;
 use crate::ledger::merge::Part;
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::responses::deletion::DeletionReply;
-use crate::ledger::storage::extensible::impl_extensible;
 use crate::ledger::storage::notes::NoteReply;
 use crate::ledger::targeting::attributes::Attributes;
-use crate::ledger::targeting::picker::PickerView;
 
 /// The result of applying one command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,6 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+/// A due time that never arrives.
+pub(crate) const NEVER: LedgerTime = LedgerTime(u64::MAX);
+
 /// Milliseconds since the Unix epoch, stamped on every log entry by the shard's leader. It never decreases.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]

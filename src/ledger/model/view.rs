@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::engagement::{Payload, Scope, Targets};
+use super::extensible::impl_extensible;
 use super::ids::{ConnectionId, DeviceId, EngagementId, NoteName, ReaderName, UserId, VariantId, WindowId};
 use super::reply::State;
 use super::time::LedgerTime;
@@ -10,7 +11,6 @@ use super::window::Window;
 use crate::ledger::outcomes::log::OutcomeLog;
 use crate::ledger::outcomes::outcome::{Outcome, Reason};
 use crate::ledger::outcomes::readers::Reader;
-use crate::ledger::storage::extensible::impl_extensible;
 use crate::ledger::storage::notes::Note;
 
 /// A user, as returned by `GET /v1/users/{user}`.

@@ -1,12 +1,14 @@
 //! The outcome log: the history of deliveries that publishers read through the outcome feed.
 //!
 //! [`outcome`] defines the events. Start with [`log::OutcomeLog`], which appends, retains and reads them. Older
-//! outcomes are compressed into segments (`segment`, `dictionary`). [`readers`] tracks named readers, and [`past`]
-//! looks up the history of one engagement.
+//! outcomes are compressed into segments (`segment`, `dictionary`). [`readers`] tracks named readers.
 
 pub mod outcome;
 pub mod log;
 pub(super) mod segment;
 pub(super) mod dictionary;
 pub mod readers;
-pub mod past;
+
+// Names of released versions.
+#[doc(hidden)]
+pub use super::reads::past;

@@ -2,20 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::record::Collector;
 use super::{Cause, Response, ResponseKey, ResponseRecord};
 use crate::ledger::model::ids::{EngagementId, UserId, WindowId};
 use crate::ledger::model::reply::State;
+use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::log::OutcomeLog;
 use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind, Reason};
 
 /// A shard's outcomes and campaigns at the time of the upgrade. Cheap to create; the store pays for the scan.
 #[derive(Clone, Debug)]
 pub struct Import {
-    pub(super) outcomes: OutcomeLog,
-    pub(super) campaigns: BTreeMap<EngagementId, Collector>,
+    pub(crate) outcomes: OutcomeLog,
+    pub(crate) campaigns: BTreeMap<EngagementId, Collector>,
     /// The open deliveries of the users who have begun to answer.
-    pub(super) open: BTreeSet<(UserId, WindowId)>,
+    pub(crate) open: BTreeSet<(UserId, WindowId)>,
 }
 
 impl Import {
@@ -63,5 +63,24 @@ impl Import {
         };
         let key = ResponseKey { campaign: campaign.campaign_number, user, window: window? };
         campaign.stores(&record).then_some((Response { key, record }, cause))
+    }
+}
+
+/// The facts about a campaign that decide what is stored for it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Collector {
+    pub campaign_number: u64,
+    pub created_at: LedgerTime,
+    pub asks_for_responses: bool,
+    /// The revision that every user saw, or 0 if the engagement was edited.
+    pub only_revision: u64,
+}
+
+impl Collector {
+    /// Returns whether a record is stored. Progress without data is stored only if the campaign asks for responses, so
+    /// that banners and tours do not fill the store.
+    pub(crate) fn stores(&self, record: &ResponseRecord) -> bool {
+        let has_progress = record.step > 0 || matches!(record.state, State::Completed | State::Dismissed);
+        record.data.is_some() || has_progress && self.asks_for_responses
     }
 }

@@ -4,18 +4,14 @@
 //! for each decision, and every replica applies those changes to its own response store. The ledger never reads the
 //! store, so it stays pure.
 //!
-//! - `record` decides when a delivery changes its response, and [`deletion`] removes one. `moves` finds its answers
-//!   after a merge, and `expiry` removes old answers from the outcomes.
+//! - `features::recording` decides when a delivery changes its response, and [`deletion`] describes one to remove.
 //! - [`import`] derives responses from outcomes, for the upgrade to rule version 7.
 //! - [`query`] defines the reads of a shard's store.
 //! - [`questions`] reads a payload's questions, and [`layouts`] keeps them across edits.
 //! - [`pairing`] and [`question_map`] relate the answers of all revisions, [`filter`] selects responses, and [`summary`]
 //!   counts them. `rule_checks` compares conditions with the possible answers, and `topics` sorts comments.
 
-pub(super) mod record;
 pub mod deletion;
-pub(super) mod moves;
-pub(super) mod expiry;
 pub mod import;
 pub mod query;
 pub mod questions;
@@ -32,10 +28,10 @@ use serde::{Deserialize, Serialize};
 
 use self::import::Import;
 use super::model::engagement::Payload;
+use super::model::extensible::impl_extensible;
 use super::model::ids::{UserId, VariantId, WindowId};
 use super::model::reply::State;
 use super::model::time::LedgerTime;
-use super::storage::extensible::impl_extensible;
 
 /// Identifies a response within a shard. Keys sort by campaign, then by user, then by delivery.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

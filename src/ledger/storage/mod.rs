@@ -1,19 +1,15 @@
-//! Compact in-memory formats and serialization for the ledger.
+//! The shard's collections, and their serialization.
 //!
 //! - `store`: the copy-on-write map of users. Start here.
 //! - `cold_users`: compressed chunks of idle users.
-//! - `settled_records`, `packed`, `device_names`: a user's settled deliveries.
-//! - `content`: a packed engagement, shared by its deliveries.
-//! - [`snapshot`]: writing and restoring a whole ledger.
-//! - `extensible`: adding fields to a serialized struct without breaking older versions.
+//! - `due_index`: users by the time of their next timed work.
+//! - `sign_outs`: keeps an erased user's tokens invalid without keeping the ID.
 //! - [`notes`]: a small replicated key-value store for other modules.
+//! - [`snapshot`]: writing and restoring a whole ledger.
 
 pub(super) mod store;
-pub(super) mod cold_users;
-pub(super) mod packed;
-pub(super) mod settled_records;
-pub(super) mod device_names;
-pub(super) mod content;
-pub(crate) mod extensible;
-pub mod snapshot;
+mod cold_users;
+pub(super) mod due_index;
+pub(super) mod sign_outs;
 pub mod notes;
+pub mod snapshot;

@@ -4,26 +4,28 @@
 //! experiment counters, users, outcome segments and unpacked outcomes. Equal ledgers give identical bytes. Derived
 //! state is not written.
 
-use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use super::cold_users::ColdUser;
-use super::content::RecentContents;
-use super::extensible::impl_extensible;
 use super::notes::Notes;
+use super::sign_outs::ErasedSignOuts;
 use super::store::{KnownUser, Store};
+use crate::ledger::apply::cleanup::Cleanup;
 use crate::ledger::audit::AuditLog;
-use crate::ledger::campaign::cleanup::Cleanup;
 use crate::ledger::campaign::collection::Collection;
-use crate::ledger::campaign::evaluated_change::EvaluatedChange;
-use crate::ledger::campaign::participation::Participations;
 use crate::ledger::campaign::registry::{CampaignSnapshot, Campaigns, CampaignsMeta};
 use crate::ledger::campaign::revisions::History;
 use crate::ledger::campaign::team::TeamSettings;
+use crate::ledger::features::participation::Participations;
+use crate::ledger::features::targeting::Targeting;
 use crate::ledger::ledger::{Ledger, UserTotals};
+use crate::ledger::model::content::RecentContents;
 use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::extensible::impl_extensible;
 use crate::ledger::model::ids::{NoteName, UserId, WindowId};
 use crate::ledger::model::limits::Settings;
 use crate::ledger::model::time::{LedgerTime, Millis};
@@ -32,10 +34,9 @@ use crate::ledger::outcomes::log::{OutcomeLog, OutcomeLogMeta};
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::outcomes::readers::Readers;
 use crate::ledger::outcomes::segment::Segment;
-use crate::ledger::privacy::sign_outs::ErasedSignOuts;
-use crate::ledger::targeting::Targeting;
-use crate::ledger::user::profile::Profile;
 use crate::ledger::user::state::User;
+use crate::ledger::user::state::evaluated_change::EvaluatedChange;
+use crate::ledger::user::state::profile::Profile;
 
 /// The snapshot format of rule version 1. Each later rule version adds one to the format number.
 const RELEASED_FORMAT: u16 = 3;

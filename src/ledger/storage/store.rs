@@ -12,9 +12,9 @@ use std::ops::Bound;
 use std::sync::Arc;
 
 use super::cold_users::{ColdUser, ColdUsers, first_due, split};
+use super::due_index::Dues;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::time::Millis;
-use crate::ledger::user::due::Dues;
 use crate::ledger::user::state::User;
 
 /// With a million users in a shard, copying one bucket takes tens of microseconds.

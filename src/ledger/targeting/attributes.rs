@@ -9,7 +9,7 @@ use serde_json::{Map, Value as Json};
 use smol_str::SmolStr;
 
 use super::number::Number;
-use crate::ledger::campaign::tags::Tags;
+use super::tags::Tags;
 
 /// Maximum number of attributes of one user.
 pub const ATTRIBUTES_MAX: usize = 64;
@@ -74,7 +74,7 @@ impl Value {
     }
 
     /// Returns the elements of a list, or the single value.
-    pub(super) fn items(&self) -> &[Scalar] {
+    pub(crate) fn items(&self) -> &[Scalar] {
         match self {
             Value::One(scalar) => std::slice::from_ref(scalar),
             Value::List(items) => items,
@@ -130,12 +130,12 @@ pub fn is_name(name: &str) -> bool {
 }
 
 /// Returns whether one user can hold `count` attributes whose [`json_bytes`] add up to `bytes`.
-pub(super) fn is_within_limits(count: usize, bytes: usize) -> bool {
+pub(crate) fn is_within_limits(count: usize, bytes: usize) -> bool {
     count <= ATTRIBUTES_MAX && bytes < ATTRIBUTES_MAX_BYTES
 }
 
 /// Returns the size of one attribute in compact JSON, including its separator.
-pub(super) fn json_bytes(name: &str, value: &Value) -> usize {
+pub(crate) fn json_bytes(name: &str, value: &Value) -> usize {
     let needs_escape = |byte: u8| byte < b' ' || byte == b'"' || byte == b'\\';
     let value_bytes = match value {
         Value::One(Scalar::Text(text)) if !text.bytes().any(needs_escape) => text.len() + 2,
@@ -183,7 +183,7 @@ impl AttributePatch {
         AttributePatch(changes.into_iter().collect())
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = (&str, Option<&Value>)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, Option<&Value>)> {
         self.0.iter().map(|(name, value)| (&**name, value.as_ref()))
     }
 
@@ -217,7 +217,7 @@ impl Attributes {
         Attributes(values.into_iter().filter_map(|(name, value)| Some((name, value?))).collect())
     }
 
-    pub(super) fn from_sorted<'a>(values: impl Iterator<Item = (&'a str, &'a Value)>) -> Attributes {
+    pub(crate) fn from_sorted<'a>(values: impl Iterator<Item = (&'a str, &'a Value)>) -> Attributes {
         Attributes(values.map(|(name, value)| (name.into(), value.clone())).collect())
     }
 
@@ -241,7 +241,7 @@ impl Attributes {
         self.0.binary_search_by(|(known, _)| (**known).cmp(name)).ok().map(|index| &self.0[index].1)
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = (&str, &Value)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &Value)> {
         self.0.iter().map(|(name, value)| (&**name, value))
     }
 
@@ -252,12 +252,12 @@ impl Attributes {
     }
 
     /// Returns the approximate memory use.
-    pub(super) fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         self.0.iter().map(|(name, value)| ATTRIBUTE_BYTES + name.len() + value.heap_bytes()).sum()
     }
 
     /// Returns the result of a patch under rule version 7, or `None` if it exceeds a limit.
-    pub(super) fn patched(&self, patch: &AttributePatch) -> Option<Attributes> {
+    pub(crate) fn patched(&self, patch: &AttributePatch) -> Option<Attributes> {
         let mut values: BTreeMap<&str, Option<&Value>> = self.0.iter().map(|(name, value)| (&**name, Some(value))).collect();
         values.extend(patch.iter());
         let kept: Vec<(&str, &Value)> = values.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
@@ -266,7 +266,7 @@ impl Attributes {
     }
 
     /// Adds the attributes of `other` that are missing here, as far as the limits allow.
-    pub(super) fn with_defaults(&self, other: &Attributes) -> Attributes {
+    pub(crate) fn with_defaults(&self, other: &Attributes) -> Attributes {
         let mut values = self.0.to_vec();
         let mut bytes: usize = values.iter().map(|(name, value)| json_bytes(name, value)).sum();
         for (name, value) in other.0.iter().filter(|(name, _)| self.get(name).is_none()) {

@@ -6,14 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 
 use super::attributes::Attributes;
-use super::condition::{Comparison, Condition, Inputs};
-use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
-use crate::ledger::storage::content::Content;
-use crate::ledger::user::context::Context;
-use crate::ledger::user::delivery::Delivery;
-use crate::ledger::user::device::{Device, Devices};
-use crate::ledger::user::requested::{Request, Stage};
+use super::condition::Condition;
 
 /// Maximum number of keys in a device's context.
 pub const CONTEXT_KEYS_MAX: usize = 8;
@@ -46,6 +39,10 @@ impl DeviceContext {
         self.0.is_empty()
     }
 
+    pub(crate) fn values(&self) -> &Attributes {
+        if self.is_default() { &WEB_CONTEXT } else { &self.0 }
+    }
+
     /// Returns the approximate memory use.
     #[must_use]
     pub fn bytes(&self) -> usize {
@@ -57,75 +54,4 @@ impl DeviceContext {
 pub(crate) fn web_only() -> Condition {
     static WEB_ONLY: LazyLock<Condition> = LazyLock::new(|| Condition::parse(WEB).expect("the default context is a valid condition"));
     Condition::clone(&WEB_ONLY)
-}
-
-/// Selects the devices that may be offered an engagement.
-pub(crate) struct DeviceFilter {
-    /// `None` selects all devices.
-    pub show_on: Option<Condition>,
-    /// The number of the campaign whose link is selected too.
-    pub link: Option<u64>,
-    /// The device whose request is in force.
-    pub request: Option<Box<Request>>,
-    /// Whether no other device is selected.
-    pub is_on_demand: bool,
-    pub at: LedgerTime,
-    pub version: Version,
-}
-
-impl DeviceFilter {
-    pub fn new(show_on: Option<Condition>, at: LedgerTime, version: Version) -> DeviceFilter {
-        DeviceFilter { show_on, link: None, request: None, is_on_demand: false, at, version }
-    }
-
-    pub fn of(content: &Content, context: &Context<'_>) -> DeviceFilter {
-        match content.campaign() {
-            Some(_) => context.campaigns.device_filter(&content.id(), context.at, context.settings.version),
-            None => DeviceFilter::new(content.show_on(), context.at, context.settings.version),
-        }
-    }
-
-    /// Like [`DeviceFilter::of`], and follows the delivery's request, which may come from the campaign's link.
-    pub fn of_delivery(delivery: &Delivery, context: &Context<'_>) -> DeviceFilter {
-        DeviceFilter {
-            link: delivery.content.campaign().filter(|_| delivery.is_requested),
-            request: delivery.request.clone(),
-            is_on_demand: delivery.is_on_demand(),
-            ..DeviceFilter::of(&delivery.content, context)
-        }
-    }
-
-    /// Returns the values that `show_on` tests.
-    pub fn inputs(&self, device: &DeviceContext) -> Inputs {
-        let context = if device.is_default() { &WEB_CONTEXT } else { &device.0 };
-        Inputs::new(None, Some(context), self.at).compared(Comparison::of(self.version))
-    }
-
-    pub fn accepts(&self, device: &DeviceContext) -> bool {
-        mutant!(ShowOnIgnored) || self.show_on.as_ref().is_none_or(|show_on| show_on.matches(&self.inputs(device)))
-    }
-
-    pub fn selects(&self, device: &Device) -> bool {
-        match &self.request {
-            Some(request) if device.is_link || self.is_on_demand => request.device == device.id,
-            None if self.is_on_demand => false,
-            None if device.is_link => device.id.link_campaign() == self.link,
-            _ => self.accepts(&device.context),
-        }
-    }
-
-    /// Returns whether any attached device matches.
-    pub fn accepts_any(&self, devices: &Devices) -> bool {
-        devices.iter().any(|device| device.is_attached() && self.selects(device))
-    }
-
-    /// Returns the visible, matching device that waits for its request, or else the one that became visible last.
-    pub fn active<'a>(&self, devices: &'a Devices) -> Option<&'a Device> {
-        let waits =
-            |device: &Device| self.request.as_ref().is_some_and(|request| request.stage == Stage::Waiting && request.device == device.id);
-        devices
-            .iter()
-            .filter(|device| device.is_visible() && self.selects(device))
-            .max_by_key(|device| (waits(device), device.visible_order))
-    }
 }

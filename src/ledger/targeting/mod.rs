@@ -1,174 +1,16 @@
-//! Targeting: which users a campaign reaches, and when.
+//! The values and conditions that decide which users a campaign reaches, and when.
 //!
-//! A [`condition`] tests a user's [`attributes`] and token tags, or an event's properties. A [`trigger`] delays a
-//! campaign until the user has sent enough matching events, and `progress` counts them. `test_delivery` shows a campaign
-//! to one user without targeting, and [`picker`] builds on it. [`device`] selects among a user's devices. [`writes`]
-//! orders the changes to attributes, [`usage`] counts those in use, [`lookup`] finds users by address, and [`query`]
-//! serves the reads. This file defines the state that a user needs for all of these.
+//! A [`condition`] tests a user's [`attributes`] and token [`tags`], a [`device`]'s context, or an event's properties. A
+//! [`trigger`] delays a campaign until the user has sent enough matching events.
 
 pub mod number;
 pub mod attributes;
-pub mod writes;
+pub mod tags;
 pub mod condition;
 pub mod device;
 pub mod trigger;
-pub(super) mod progress;
-mod test_delivery;
-pub mod picker;
-pub mod lookup;
-pub mod query;
-pub mod usage;
 
 use serde::{Deserialize, Serialize};
-
-use self::attributes::{AttributePatch, Attributes};
-use self::picker::PickerView;
-use self::progress::{CountedEvents, Progress};
-use self::test_delivery::TEST_LIFETIME;
-use self::writes::{Editor, Identify, WriteTimes};
-use super::capacity::Capacity;
-use super::model::reply::AttributesReply;
-use super::model::time::{LedgerTime, Millis};
-use super::model::version::Version;
-use super::storage::extensible::impl_extensible;
-use super::user::cap::Showings;
-use super::user::context::Context;
-use super::user::settled::Settled;
-use super::user::state::User;
-use super::user::visitor::VISITOR_RETENTION;
-
-/// How long attributes are kept after their last update, and a trigger's count after its last event.
-const RETENTION: Millis = Millis(400 * 24 * 3_600_000);
-/// The retention for an anonymous visitor. Most of them never return.
-const ANONYMOUS_RETENTION: Millis = Millis(30 * 24 * 3_600_000);
-/// How long the times of removals keep a user who has no attributes left.
-const REMOVALS_RETENTION: Millis = Millis(30 * 24 * 3_600_000);
-/// The size of a [`Targeting`]. It is a constant because replicas of different releases must count the same bytes.
-const TARGETING_BYTES: usize = 96;
-const SHOWINGS_BYTES: usize = 32;
-/// The size of a test's record under rule version 7. It is a constant for the same reason.
-const TEST_RECORD_BYTES: usize = 120;
-
-/// A user's targeting state.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(remote = "Self")]
-pub(crate) struct Targeting {
-    pub attributes: Attributes,
-    /// When the attributes were last updated.
-    updated_at: LedgerTime,
-    /// At most one entry per campaign.
-    pub progress: Vec<Progress>,
-    counted: CountedEvents,
-    /// The records of recent tests, oldest first. They confirm repeated acks and block nothing.
-    tests: Box<[Settled]>,
-    /// Whether the user is known only as the `anonymousId` of attributes and events.
-    #[serde(default)]
-    is_anonymous: bool,
-    #[serde(default)]
-    write_times: WriteTimes,
-    /// The newest settled picker. Invariant: its record is in `tests`.
-    #[serde(default)]
-    picker: Option<Box<PickerView>>,
-    /// Set only while a cap counts them.
-    #[serde(default)]
-    pub showings: Option<Box<Showings>>,
-    /// When a visitor was last active. `None` for any other user. [`Targeting::is_empty`] ignores it.
-    #[serde(default)]
-    pub visited_at: Option<LedgerTime>,
-}
-impl_extensible!(
-    Targeting,
-    released: 0,
-    first: u64,
-    as_released: |_| false,
-    until 5: |targeting| targeting.version() == Version::TARGETING,
-    until 8: |targeting| targeting.showings.is_none() && targeting.visited_at.is_none()
-);
-
-impl Targeting {
-    fn retention(&self) -> Millis {
-        if self.is_anonymous { ANONYMOUS_RETENTION } else { RETENTION }
-    }
-
-    /// Returns the lowest rule version that can decode this state.
-    pub fn version(&self) -> Version {
-        if self.visited_at.is_some() {
-            Version::REQUESTS
-        } else if self.showings.is_some() {
-            Version::CAP
-        } else if self.picker.is_some() {
-            Version::PICKER
-        } else if self.is_anonymous || !self.write_times.is_empty() {
-            Version::TIMED_WRITES
-        } else {
-            Version::TARGETING
-        }
-    }
-
-    /// Returns when the attributes and their write times expire, if there are any.
-    fn attributes_due(&self) -> Option<LedgerTime> {
-        match self.attributes.is_empty() {
-            true => self.write_times.has_removals().then(|| self.updated_at.plus(REMOVALS_RETENTION)),
-            false => Some(self.updated_at.plus(self.retention())),
-        }
-    }
-
-    pub fn is_empty(&self) -> bool {
-        let has_lists = !self.progress.is_empty() || !self.counted.is_empty() || !self.tests.is_empty();
-        self.attributes_due().is_none() && !has_lists && self.showings.is_none()
-    }
-
-    /// Returns the approximate memory use.
-    pub fn bytes(&self) -> u64 {
-        let lists = size_of_val(&*self.progress) + self.tests.len() * TEST_RECORD_BYTES + self.counted.bytes();
-        let picked = self.picker.as_ref().and_then(|picker| picker.data.as_ref()).map_or(0, |data| data.0.len());
-        let shown = self.showings.as_ref().map_or(0, |showings| SHOWINGS_BYTES + size_of_val(&*showings.times));
-        (TARGETING_BYTES + lists + shown + picked + self.attributes.bytes() + self.write_times.bytes()) as u64
-    }
-
-    /// Removes expired entries. `User::pass_triggers` handles the timers of triggers.
-    pub fn pass_time(&mut self, at: LedgerTime) {
-        if self.attributes_due().is_some_and(|due| due <= at) {
-            (self.attributes, self.write_times) = Default::default();
-        }
-        self.counted.pass_time(at);
-        self.showings.take_if(|showings| showings.expires_at <= at);
-        self.tests = self.tests.iter().filter(|record| record.times.settled_at.plus(TEST_LIFETIME) > at).cloned().collect();
-        self.prune_picker();
-    }
-
-    /// Returns the next time at which an entry expires or a trigger's timer fires.
-    pub fn next_due(&self) -> Option<LedgerTime> {
-        let tests = self.tests.first().map(|record| record.times.settled_at.plus(TEST_LIFETIME));
-        let progress = self.progress.iter().map(|progress| progress.due(self.retention()));
-        let showings = self.showings.as_ref().map(|showings| showings.expires_at);
-        let visitor = self.visited_at.map(|at| at.plus(VISITOR_RETENTION));
-        progress.chain(self.attributes_due()).chain(visitor).chain(showings).chain(tests).chain(self.counted.next_due()).min()
-    }
-
-    /// Adds the state of a merged ID. This user's attributes take precedence.
-    pub fn absorb(&mut self, other: Targeting, version: Version) {
-        let updated_at = self.updated_at.max(other.updated_at);
-        if version.keeps_write_times() {
-            let mut editor = Editor::new(Some(self), updated_at);
-            editor.absorb(&other);
-            (self.attributes, self.write_times) = editor.finish();
-        } else {
-            self.attributes = self.attributes.with_defaults(&other.attributes);
-        }
-        self.updated_at = updated_at;
-        self.counted.absorb(other.counted);
-        if let Some(showings) = other.showings {
-            self.showings.get_or_insert_default().absorb(*showings);
-        }
-        for progress in other.progress {
-            match self.progress.iter_mut().find(|own| own.campaign_number == progress.campaign_number) {
-                Some(own) => own.absorb(progress),
-                None => self.progress.push(progress),
-            }
-        }
-    }
-}
 
 /// How an update names its user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -181,80 +23,9 @@ pub enum Identity {
     Merged,
 }
 
-impl User {
-    pub(crate) fn targeting(&self) -> Option<&Targeting> {
-        self.profile.as_ref()?.targeting.as_deref()
-    }
-
-    pub(crate) fn targeting_mut(&mut self) -> Option<&mut Targeting> {
-        self.profile.as_mut()?.targeting.as_deref_mut()
-    }
-
-    /// Returns the targeting state, creating it if necessary. `User::tidy` removes it if it stays empty.
-    pub(crate) fn ensure_targeting(&mut self) -> &mut Targeting {
-        self.profile.get_or_insert_default().targeting.get_or_insert_default()
-    }
-
-    /// Returns the targeting state for an update. Only an update that creates the user makes the user anonymous.
-    fn targeting_for_update(&mut self, identity: Identity) -> &mut Targeting {
-        let is_new = self.is_empty();
-        let targeting = self.ensure_targeting();
-        targeting.is_anonymous = identity == Identity::Anonymous && (is_new || targeting.is_anonymous);
-        targeting
-    }
-
-    /// Gives an anonymous user the normal retention, after a connection or a merge.
-    pub(crate) fn mark_identified(&mut self) {
-        if let Some(targeting) = self.targeting_mut() {
-            targeting.is_anonymous = false;
-        }
-    }
-
-    /// Applies a patch to the stored attributes, unless the result would exceed a limit.
-    pub(crate) fn set_attributes(&mut self, context: &Context<'_>, patch: AttributePatch, capacity: Capacity) -> AttributesReply {
-        let result = if context.settings.version.keeps_write_times() {
-            let write = Identify { patch, identity: Identity::Known, occurred_at: None };
-            let mut editor = Editor::new(self.targeting(), context.at);
-            (editor.apply(&write) == 0).then(|| editor.finish())
-        } else {
-            let before = self.targeting().map(|targeting| targeting.attributes.clone()).unwrap_or_default();
-            before.patched(&patch).map(|attributes| (attributes, WriteTimes::default()))
-        };
-        let Some((attributes, write_times)) = result else { return AttributesReply::TooLarge };
-        let reply = AttributesReply::Set(attributes.clone());
-        if self.store_attributes(context, attributes, write_times, Identity::Known, capacity) { reply } else { AttributesReply::Full }
-    }
-
-    /// Applies the changes of an `identify` that are not outdated and that fit the limits for one user.
-    pub(crate) fn identify(&mut self, context: &Context<'_>, identify: &Identify, capacity: Capacity) -> AttributesReply {
-        let mut editor = Editor::new(self.targeting(), context.at);
-        let dropped_count = editor.apply(identify);
-        let (attributes, write_times) = editor.finish();
-        let is_stored = self.store_attributes(context, attributes, write_times, identify.identity, capacity);
-        if is_stored { AttributesReply::Identified { dropped_count } } else { AttributesReply::Full }
-    }
-
-    /// Stores the result of an update, or returns `false` if the ledger has no capacity for its growth.
-    fn store_attributes(
-        &mut self,
-        context: &Context<'_>,
-        attributes: Attributes,
-        mut write_times: WriteTimes,
-        identity: Identity,
-        capacity: Capacity,
-    ) -> bool {
-        let can_grow = capacity.accepts_targeting(self);
-        let bytes_before = self.targeting().map_or(0, |targeting| targeting.attributes.bytes());
-        if attributes.bytes() as u64 > bytes_before as u64 + if can_grow { context.bytes_left } else { 0 } {
-            return false;
-        }
-        let targeting = self.targeting_for_update(identity);
-        if !can_grow {
-            // A removal must succeed in a full ledger, and must not use memory there.
-            write_times.limit_removals(&targeting.write_times);
-        }
-        (targeting.attributes, targeting.write_times, targeting.updated_at) = (attributes, write_times, context.at);
-        self.evaluated_change.invalidate();
-        true
-    }
-}
+// Names of released versions.
+#[doc(hidden)]
+pub use super::{
+    features::{picker, writes},
+    reads::{lookup, query, usage},
+};

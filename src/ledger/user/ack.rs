@@ -1,21 +1,15 @@
 //! Acks, dismissals and snoozes. They are matched by key, and the sending device need not be a holder.
 
+use super::answers::{count_correction, reported_data};
 use super::context::{Context, OutcomeSubject};
-use super::delivery::{Delivery, Ending};
-use super::settled::Settled;
+use super::settle::Ending;
 use super::state::User;
-use crate::ledger::model::command::{Ack, By, Key};
-use crate::ledger::model::effect::{Action, WithdrawReason};
-use crate::ledger::model::engagement::Payload;
-use crate::ledger::model::ids::DeviceId;
+use super::state::delivery::Delivery;
+use crate::ledger::model::command::{Ack, By};
+use crate::ledger::model::effect::Action;
 use crate::ledger::model::reply::{AckReply, Confirm, State};
-use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::outcome::OutcomeKind;
 use crate::ledger::responses::Cause;
-
-/// Maximum number of outcomes per delivery for acks that repeat a step with other data. Without a limit, one user could
-/// fill the outcome log.
-const CORRECTIONS_MAX: u8 = 20;
 
 impl User {
     /// Applies an ack or dismiss. If a merge replaced the delivery that the key refers to, it applies to the replacement.
@@ -63,13 +57,6 @@ impl User {
             false if step < delivery.step && !mutant!(StepFalls) => confirm(context, delivery, delivery.state, ack),
             false => self.advance(context, index, by, ack, step),
         })
-    }
-
-    /// Returns whether `device` is a link's, and `key` is not a delivery of the link's campaign.
-    pub(super) fn is_outside_link(&self, context: &Context<'_>, device: &DeviceId, key: &Key) -> bool {
-        let open = || self.replay.get(self.replay.find(key, device)?).content.campaign();
-        let settled = || Some(self.settled.find(key, device)?.campaign_delivery?.campaign_number);
-        context.link_campaign(device).is_some_and(|number| open().or_else(settled) != Some(number))
     }
 
     fn advance(&mut self, context: &mut Context<'_>, index: usize, by: &By, ack: &Ack, step: u8) -> Confirm {
@@ -136,93 +123,9 @@ impl User {
             }
         }
     }
-
-    /// Handles an ack or dismiss for a delivery that is not open. A settled state never changes, but a late answer is kept.
-    fn ack_settled(&mut self, context: &mut Context<'_>, device: &DeviceId, ack: &Ack) -> AckReply {
-        let key = ack.key();
-        let record = self.settled.find(&key, device).map(|record| self.store_late_answer(context, record, device, ack));
-        match record.or_else(|| self.find_test(&key, device)) {
-            None => AckReply::Unknown { id: key.id, window: key.window },
-            Some(record) if ack.step > u32::from(record.steps) => {
-                AckReply::OutOfRange { id: key.id, window: key.window, steps: record.steps }
-            }
-            Some(record) => AckReply::Confirm(confirm_settled(context, &record, device, ack)),
-        }
-    }
-
-    /// Applies a dismissal, which settles or snoozes the delivery.
-    fn dismiss(&mut self, context: &mut Context<'_>, index: usize, by: &By, ack: &Ack, step: u8) -> Confirm {
-        let delivery = self.replay.get_mut(index);
-        delivery.clear_missing(context);
-        let is_different = ack.data.as_ref() != delivery.data();
-        let is_changed = is_different || step > delivery.data_step();
-        if delivery.accept_data(context, &by.device, ack, step) && is_changed {
-            let (campaign, window) = (delivery.content.campaign(), delivery.window);
-            self.count_once(context, campaign, window);
-            let cause = if is_different { Cause::User } else { context.closing_cause() };
-            self.record_progress(context, self.replay.get(index), cause);
-        }
-        if !self.replay.get(index).is_seen() {
-            let content = self.replay.get(index).content.clone();
-            // A dismissal implies that the user saw the delivery.
-            context.campaigns.count(&content, |totals| totals.shown += i64::from(context.settings.version.dismiss_counts_as_seen()));
-            self.record_shown(context, index, &by.device);
-            self.count_shown(context, content.campaign(), self.replay.get(index).arm);
-        }
-        let delivery = self.replay.get(index);
-        match delivery.content.snooze().filter(|_| !self.is_replay(context, delivery)) {
-            None => {
-                let mut reply = confirm(context, delivery, State::Dismissed, ack);
-                reply.yours = true;
-                self.settle(context, index, Ending::by_user(State::Dismissed, by));
-                reply
-            }
-            Some(span) => {
-                let (reply, is_snoozed) = (confirm(context, delivery, delivery.state, ack), delivery.is_waiting(context.at));
-                if context.settings.version.snooze_cancels_unseen() {
-                    // A snooze implies that the user saw the delivery, even without an ack.
-                    self.replay.get_mut(index).unseen_at = LedgerTime(0);
-                }
-                // A repeated dismissal does not extend the snooze.
-                if !is_snoozed {
-                    let delivery = self.replay.get_mut(index);
-                    delivery.waits_until = context.at.plus(span);
-                    delivery.end_request();
-                    delivery.was_snoozed = context.settings.version.dismiss_counts_as_seen();
-                    self.release_snoozed(context, index, by);
-                }
-                reply
-            }
-        }
-    }
-
-    /// Releases all holders of a snoozed delivery, and sends a withdraw to all but the sender of the snooze.
-    fn release_snoozed(&mut self, context: &mut Context<'_>, index: usize, by: &By) {
-        let delivery = self.replay.get_mut(index);
-        let (id, window) = (delivery.id(), delivery.window);
-        for holder in delivery.holders().to_vec() {
-            match self.devices.connection_to_notify(&holder.device, Some(by)) {
-                None if holder.device == by.device => delivery.release(&holder.device),
-                None => delivery.demote_holder(&holder.device),
-                Some(connection) => {
-                    delivery.demote_holder(&holder.device);
-                    let at = context.at;
-                    context.send(connection, Action::Withdraw { id: id.clone(), window, reason: WithdrawReason::Moved, at });
-                }
-            }
-        }
-    }
 }
 
-/// Returns whether a corrected answer is reported as an outcome, and counts it if so.
-fn count_correction(context: &mut Context<'_>, delivery: &mut Delivery) -> bool {
-    let is_reported =
-        delivery.corrections < CORRECTIONS_MAX && (delivery.is_test || !context.outcomes.reduces(context.user, context.settings));
-    delivery.corrections += u8::from(is_reported && context.settings.version.limits_corrected_answers());
-    is_reported
-}
-
-fn confirm(context: &Context<'_>, delivery: &Delivery, state: State, ack: &Ack) -> Confirm {
+pub(crate) fn confirm(context: &Context<'_>, delivery: &Delivery, state: State, ack: &Ack) -> Confirm {
     Confirm {
         id: delivery.id(),
         window: delivery.window,
@@ -233,22 +136,4 @@ fn confirm(context: &Context<'_>, delivery: &Delivery, state: State, ack: &Ack) 
         at: context.at,
         stored: reported_data(context, ack).map(|data| delivery.data() == Some(data)),
     }
-}
-
-fn confirm_settled(context: &Context<'_>, record: &Settled, device: &DeviceId, ack: &Ack) -> Confirm {
-    Confirm {
-        id: record.id.clone(),
-        window: record.window,
-        step: u32::from(record.step),
-        steps: record.steps,
-        state: record.state,
-        yours: record.is_settled_by(device),
-        at: context.at,
-        stored: reported_data(context, ack).map(|data| record.has_data(data)),
-    }
-}
-
-/// Returns the data for which a confirm reports `stored`. Older nodes cannot decode that field.
-fn reported_data<'a>(context: &Context<'_>, ack: &'a Ack) -> Option<&'a Payload> {
-    ack.data.as_ref().filter(|_| context.settings.version.keeps_offline_answers())
 }

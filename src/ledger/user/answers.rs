@@ -4,21 +4,24 @@
 //! - After it has settled, a late answer is still stored (G12).
 
 use serde::{Deserialize, Serialize};
-use xxhash_rust::xxh3::xxh3_64;
 
 use super::context::{Context, OutcomeSubject};
-use super::delivery::Delivery;
-use super::settled::{CampaignDelivery, Settled};
 use super::state::User;
+use super::state::delivery::Delivery;
+use super::state::settled::{CampaignDelivery, Settled};
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::model::command::Ack;
-use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::engagement::{Payload, hash_of};
 use crate::ledger::model::ids::DeviceId;
-use crate::ledger::model::reply::State;
+use crate::ledger::model::reply::{AckReply, Confirm, State};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 use crate::ledger::responses::{ResponseChange, ResponseKey};
+
+/// Maximum number of outcomes per delivery for acks that repeat a step with other data. Without a limit, one user could
+/// fill the outcome log.
+const CORRECTIONS_MAX: u8 = 20;
 
 /// The origin of an open delivery's data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -191,6 +194,19 @@ impl User {
         self.remember_answers(context, &record, Some(data), revision);
         record
     }
+
+    /// Handles an ack or dismiss for a delivery that is not open. A settled state never changes, but a late answer is kept.
+    pub(crate) fn ack_settled(&mut self, context: &mut Context<'_>, device: &DeviceId, ack: &Ack) -> AckReply {
+        let key = ack.key();
+        let record = self.settled.find(&key, device).map(|record| self.store_late_answer(context, record, device, ack));
+        match record.or_else(|| self.find_test(&key, device)) {
+            None => AckReply::Unknown { id: key.id, window: key.window },
+            Some(record) if ack.step > u32::from(record.steps) => {
+                AckReply::OutOfRange { id: key.id, window: key.window, steps: record.steps }
+            }
+            Some(record) => AckReply::Confirm(confirm_settled(context, &record, device, ack)),
+        }
+    }
 }
 
 /// Returns the revision that the client reports. Falls back to `sent` if it reports none, or one that does not exist.
@@ -198,6 +214,28 @@ fn answered_revision(ack: &Ack, sent: u64, newest: u64) -> u64 {
     if (1..=newest).contains(&ack.revision) { ack.revision } else { sent }
 }
 
-pub(crate) fn hash_of(data: &Payload) -> u32 {
-    (xxh3_64(&data.0) as u32).max(1)
+fn confirm_settled(context: &Context<'_>, record: &Settled, device: &DeviceId, ack: &Ack) -> Confirm {
+    Confirm {
+        id: record.id.clone(),
+        window: record.window,
+        step: u32::from(record.step),
+        steps: record.steps,
+        state: record.state,
+        yours: record.is_settled_by(device),
+        at: context.at,
+        stored: reported_data(context, ack).map(|data| record.has_data(data)),
+    }
+}
+
+/// Returns the data for which a confirm reports `stored`. Older nodes cannot decode that field.
+pub(crate) fn reported_data<'a>(context: &Context<'_>, ack: &'a Ack) -> Option<&'a Payload> {
+    ack.data.as_ref().filter(|_| context.settings.version.keeps_offline_answers())
+}
+
+/// Returns whether a corrected answer is reported as an outcome, and counts it if so.
+pub(crate) fn count_correction(context: &mut Context<'_>, delivery: &mut Delivery) -> bool {
+    let is_reported =
+        delivery.corrections < CORRECTIONS_MAX && (delivery.is_test || !context.outcomes.reduces(context.user, context.settings));
+    delivery.corrections += u8::from(is_reported && context.settings.version.limits_corrected_answers());
+    is_reported
 }

@@ -3,8 +3,8 @@
 //! `screen` reconciles what the device shows.
 
 use super::context::Context;
-use super::device::Device;
 use super::state::User;
+use super::state::device::Device;
 use crate::ledger::model::command::{Attach, By, Greeting, Visibility};
 use crate::ledger::model::effect::{Action, CloseReason};
 use crate::ledger::model::ids::DeviceId;

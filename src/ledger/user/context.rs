@@ -1,8 +1,9 @@
 //! The shard-level inputs and outputs that a command needs while it changes one user.
 
-use super::delivery::Delivery;
+use super::state::delivery::Delivery;
 use crate::ledger::campaign::experiment::Arm;
 use crate::ledger::campaign::registry::Campaigns;
+use crate::ledger::model::content::RecentContents;
 use crate::ledger::model::effect::{Action, Effect};
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{ConnectionId, DeviceId, EngagementId, UserId, WindowId};
@@ -11,7 +12,6 @@ use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::log::OutcomeLog;
 use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind, Reason};
 use crate::ledger::responses::ResponseChange;
-use crate::ledger::storage::content::RecentContents;
 
 /// The time, settings and shared state for one command on one user.
 pub(crate) struct Context<'a> {

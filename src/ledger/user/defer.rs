@@ -4,8 +4,8 @@
 //! follows the same group, spacing, cap and campaign rules as an offer.
 
 use super::context::Context;
-use super::delivery::{Deferral, Delivery};
 use super::state::User;
+use super::state::delivery::{Deferral, Delivery};
 use crate::ledger::model::command::Defer;
 use crate::ledger::model::effect::Action;
 use crate::ledger::model::ids::{ConnectionId, DeviceId};

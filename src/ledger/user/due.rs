@@ -1,17 +1,15 @@
 //! Timed work for a user (expiring leases, deliveries, windows and records), and the index that schedules it.
 
-use std::collections::BTreeSet;
-
 use super::context::{Context, OutcomeSubject};
-use super::delivery::{Delivery, Ending};
-use super::device::Device;
-use super::settled::{Settled, Times};
+use super::settle::Ending;
 use super::state::User;
+use super::state::delivery::Delivery;
+use super::state::device::Device;
 use crate::ledger::model::effect::Action;
-use crate::ledger::model::ids::{DeviceId, UserId};
+use crate::ledger::model::ids::DeviceId;
 use crate::ledger::model::limits::Settings;
 use crate::ledger::model::reply::State;
-use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::time::{LedgerTime, Millis, NEVER};
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 
 impl User {
@@ -58,24 +56,6 @@ impl User {
         if let Some(profile) = &mut self.profile {
             profile.pass_time(at);
         }
-    }
-
-    /// Returns extended copies of the expiring records that must be kept because their campaign's window was
-    /// lengthened.
-    fn extended_records(&self, context: &Context<'_>) -> Vec<Settled> {
-        if !context.settings.version.campaign_window_extends_records() {
-            return Vec::new();
-        }
-        let counts_until = |record: &Settled| context.campaigns.counts_until(record, context.settings.version);
-        let counts = |record: &Settled| {
-            record.is_of_campaign
-                && record.times.forget_at(context.settings.window_carry) <= context.at
-                && record.campaign_delivery.is_none_or(|past| past.was_seen)
-                && counts_until(record) > context.at
-                && context.campaigns.is_blocked_by(&record.id, record)
-        };
-        let extend = |record: Settled| Settled { times: Times { closes_at: counts_until(&record), ..record.times }, ..record };
-        self.settled.iter().filter(counts).map(extend).collect()
     }
 
     fn expiry_reason(&self, context: &Context<'_>, delivery: &Delivery) -> Reason {
@@ -209,51 +189,3 @@ fn unseen_after_start(context: &Context<'_>, delivery: &Delivery) -> Option<Ledg
 
 /// Minimum delay before the `unseen` check is repeated for a delivery that its campaign holds back.
 const UNSEEN_RECHECK_MIN: Millis = Millis(3_600_000);
-/// A due time that never arrives.
-pub(crate) const NEVER: LedgerTime = LedgerTime(u64::MAX);
-
-/// An index of users by next due time. It contains hot users, and the earliest user of each cold chunk.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Expiry {
-    due: BTreeSet<(LedgerTime, UserId)>,
-}
-
-/// Changes to the [`Expiry`] index caused by packing or loading cold users.
-#[derive(Debug, Default)]
-pub(crate) struct Dues {
-    pub over: Vec<(LedgerTime, UserId)>,
-    /// Entries to add. They may already be present.
-    pub new: Vec<(LedgerTime, UserId)>,
-}
-
-impl Expiry {
-    pub fn follow(&mut self, dues: Option<Dues>) {
-        let Some(Dues { over, new }) = dues else { return };
-        for due in &over {
-            self.due.remove(due);
-        }
-        self.due.extend(new.into_iter().filter(|(at, _)| *at < NEVER));
-    }
-
-    /// Moves a user's entry from `before` to `after`.
-    pub fn change(&mut self, user: &UserId, before: Option<LedgerTime>, after: Option<LedgerTime>) {
-        if before == after {
-            return;
-        }
-        if let Some(before) = before {
-            self.due.remove(&(before, user.clone()));
-        }
-        if let Some(after) = after.filter(|after| *after < NEVER) {
-            self.due.insert((after, user.clone()));
-        }
-    }
-
-    pub fn next(&self) -> Option<LedgerTime> {
-        self.due.first().map(|(at, _)| *at)
-    }
-
-    /// Returns up to `limit` users that are due at `at`, most overdue first.
-    pub fn due(&self, at: LedgerTime, limit: usize) -> Vec<UserId> {
-        self.due.iter().take_while(|(due, _)| *due <= at).take(limit).map(|(_, user)| user.clone()).collect()
-    }
-}

@@ -2,8 +2,8 @@
 //! A requested delivery never waits for its group.
 
 use super::context::Context;
-use super::delivery::Delivery;
 use super::state::User;
+use super::state::delivery::Delivery;
 use crate::ledger::model::ids::DeviceId;
 use crate::ledger::model::time::LedgerTime;
 

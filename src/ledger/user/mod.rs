@@ -1,42 +1,37 @@
-//! The state of one user and the delivery rules that apply to it.
+//! The delivery core: the rules that every engagement follows for one user.
 //!
-//! Start with `User` in `state`. It owns a replay buffer (`replay`) of unsettled deliveries (`delivery`), records of
-//! settled ones (`settled`), device-scoped engagements (`spread`), devices (`device`) and an optional [`profile`]. Its
-//! methods are split across files by topic, and most take a `Context` with the command's time and outputs:
+//! `state` has the data. The other files add methods to its `User`, and most take a `Context` with the command's time
+//! and outputs. Read `idempotency`, `publish`, `offer`, `ack` and `settle` first. The others refine them:
 //!
-//! - `state`: publish, withdraw, reset, sign-out, erase and settle.
-//! - `offer`, `groups`: which device is offered which delivery.
-//! - `defer`: deliveries that a device holds but does not show.
-//! - `requested`: how long a request lasts.
-//! - `missing`: tour stops whose target did not appear.
-//! - `ack`: acks, dismissals and snoozes.
-//! - `answers`: stale and late data.
 //! - `attach`, `screen`, `detach`: connections, and reconciling what they show.
-//! - `due`: expiry and other timed work.
-//! - `revise`: publishing a new revision.
-//! - `visitor`: the limits and expiry of users who have not signed in.
-//! - `view`: read-only copies for status queries.
+//! - `candidates`, `device_filter`: which device gets an offer.
+//! - `groups`, `defer`: deliveries that wait for their turn or their page.
+//! - `dismiss`, `answers`, `aliases`: snoozes, stale and late data, and keys that a merge has replaced.
+//! - `revise`, `withdraw`: a publisher changes or ends a delivery.
+//! - `due`, `limits`: expiry, and a full replay buffer.
 
-pub(super) mod state;
-pub(super) mod ack;
-pub(super) mod answers;
-pub(super) mod attach;
-pub(super) mod detach;
-pub(super) mod device;
-pub(super) mod delivery;
-pub(super) mod due;
-pub(super) mod offer;
-pub(super) mod groups;
-pub(super) mod defer;
-pub(super) mod requested;
-pub(super) mod cap;
-mod missing;
-pub(super) mod revise;
-pub(super) mod screen;
-pub(super) mod replay;
-pub(super) mod spread;
-pub mod profile;
-pub(super) mod settled;
+pub(crate) mod state;
 pub(super) mod context;
-pub(super) mod view;
-pub(super) mod visitor;
+pub(super) mod idempotency;
+mod publish;
+mod offer;
+mod ack;
+pub(super) mod settle;
+mod attach;
+mod screen;
+mod detach;
+mod candidates;
+pub(super) mod device_filter;
+pub(super) mod groups;
+mod defer;
+mod dismiss;
+pub(super) mod answers;
+pub(super) mod aliases;
+mod revise;
+mod withdraw;
+mod due;
+mod limits;
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::state::profile;

@@ -1,11 +1,14 @@
 //! Revisions: publishing an ID again with a higher revision replaces the content of its open deliveries.
 
 use super::context::Context;
-use super::delivery::{Delivery, buffered_bytes};
-use super::state::{MatchedDelivery, User};
+use super::idempotency::MatchedDelivery;
+use super::state::User;
+use super::state::delivery::{Delivery, buffered_bytes};
+use crate::ledger::campaign::registry::Campaigns;
+use crate::ledger::model::content::Content;
+use crate::ledger::model::effect::Action;
 use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::reply::{ExceededLimit, PublishReply};
-use crate::ledger::storage::content::Content;
 
 impl User {
     /// Decides a publish of an existing key by its revision. Returns `None` if the caller must compare the content.
@@ -53,5 +56,23 @@ impl User {
             self.replay.insert(delivery);
         }
         Some(PublishReply::Updated { window, state, step, closes_at })
+    }
+
+    /// Sends the delivery's current payload to its holders.
+    pub fn send_update(&self, context: &mut Context<'_>, delivery: &mut Delivery) {
+        let connections: Vec<_> = delivery.holders().iter().filter_map(|holder| self.devices.connection_of(&holder.device)).collect();
+        for connection in connections.into_iter().filter(|_| !mutant!(UpdateNotSent)) {
+            context.send(connection, self.update_of(context.campaigns, delivery));
+            delivery.mark_content_sent();
+        }
+    }
+
+    /// Builds the update message for a delivery whose payload changed.
+    pub(crate) fn update_of(&self, campaigns: &Campaigns, delivery: &Delivery) -> Action {
+        let (id, window, payload, revision) = (delivery.id(), delivery.window, delivery.content.payload(), delivery.content.revision());
+        match self.personal_values(campaigns, delivery) {
+            Some(values) => Action::PersonalUpdate { id, window, payload, revision, values: Box::new(values) },
+            None => Action::Update { id, window, payload, revision },
+        }
     }
 }

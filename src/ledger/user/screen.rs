@@ -4,14 +4,15 @@
 
 use super::attach::Arrival;
 use super::context::Context;
-use super::delivery::Delivery;
-use super::device::Device;
-use super::state::{User, withdraw_reason};
+use super::device_filter::DeviceFilter;
+use super::settle::withdraw_reason;
+use super::state::User;
+use super::state::delivery::Delivery;
+use super::state::device::Device;
 use crate::ledger::model::command::{Attach, Greeting, Key, Visibility};
 use crate::ledger::model::effect::{Action, WithdrawReason};
 use crate::ledger::model::ids::ConnectionId;
 use crate::ledger::model::reply::State;
-use crate::ledger::targeting::device::DeviceFilter;
 
 /// The highest step of a delivery that was sent to a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

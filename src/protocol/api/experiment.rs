@@ -10,7 +10,7 @@ use super::fields::{BodyError, Fields, text_of};
 use super::{publish, targeting};
 use crate::ledger::campaign::CampaignSpec;
 use crate::ledger::campaign::experiment::{Goal, TUNING_DEFAULT, VARIANTS_MAX, Variant, WITHIN_MAX};
-use crate::ledger::campaign::follow_up::REMEMBER_MAX;
+use crate::ledger::features::follow_up::REMEMBER_MAX;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{EventName, VariantId};
 use crate::ledger::model::time::Millis;

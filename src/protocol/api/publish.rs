@@ -12,7 +12,7 @@ use crate::ledger::model::ids::{EngagementId, GroupName};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::targeting::condition::Condition;
 use crate::ledger::targeting::device::SHOW_ON_MAX_BYTES;
-use crate::ledger::user::profile::SPACING_MAX;
+use crate::ledger::user::state::profile::SPACING_MAX;
 use crate::protocol::duration::{self, DAY};
 use crate::protocol::integers;
 use crate::protocol::json;

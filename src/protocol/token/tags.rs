@@ -11,7 +11,7 @@ use tracing::warn;
 
 use super::claims::one_or_several;
 use super::{TAGS_CLAIM, TokenError};
-use crate::ledger::campaign::tags::{TAGS_MAX_BYTES, Tags, TagsError};
+use crate::ledger::targeting::tags::{TAGS_MAX_BYTES, Tags, TagsError};
 
 const TOO_LONG: &str = "exceed 1 KiB in total";
 

@@ -6,10 +6,10 @@ use futures_util::future::{try_join, try_join_all};
 
 use super::{Campaigns, HOME};
 use crate::interfaces::ReadError;
-use crate::ledger::campaign::catalog::{CampaignCopy, CatalogScope};
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::ids::ShardId;
-use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
+use crate::ledger::reads::catalog::{CampaignCopy, CatalogScope};
+use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 
 impl Campaigns {
     /// Returns all campaigns, newest first. Each payload is reduced to its `kind`.

@@ -14,10 +14,10 @@ use crate::ledger::merge::REDIRECT_RETENTION;
 use crate::ledger::model::ids::{ShardId, UserId, WindowId};
 use crate::ledger::model::reply::Reply;
 use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::ledger::responses::deletion::{Deletion, DeletionReply, Expiry};
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
 use crate::ledger::responses::{Response, ResponseKey};
-use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::util::clock;
 
 /// Maximum number of commands that follow merges or wait for one, per response.

@@ -9,10 +9,10 @@ use super::{CampaignError, Campaigns};
 use crate::interfaces::ReadError;
 use crate::interfaces::calls::CallError;
 use crate::ledger::campaign::Campaign;
-use crate::ledger::campaign::assignment_list::AssignmentRow;
 use crate::ledger::campaign::experiment::ArmCounts;
 use crate::ledger::model::ids::ShardId;
-use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
+use crate::ledger::reads::assignment_list::AssignmentRow;
+use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 
 impl Campaigns {
     /// Sums an experiment's counters. There is one arm per variant, or one if there are no variants.

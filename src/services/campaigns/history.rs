@@ -9,9 +9,9 @@ use crate::ledger::Command;
 use crate::ledger::campaign::Campaign;
 use crate::ledger::campaign::revisions::{HistoryQuery, HistoryReply, REVISIONS_MAX, REVISIONS_PER_REPLY, Revision};
 use crate::ledger::model::reply::Reply;
+use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::ledger::responses::layouts::Layouts;
 use crate::ledger::responses::question_map::QuestionMap;
-use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 
 /// Whether the commands of a change are committed.
 pub(super) enum Mode {

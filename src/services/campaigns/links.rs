@@ -5,8 +5,8 @@ use std::sync::Arc;
 use super::{Campaigns, HOME};
 use crate::interfaces::ReadError;
 use crate::ledger::campaign::Campaign;
-use crate::ledger::campaign::link::{LinkQuery, LinkState};
-use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
+use crate::ledger::reads::link::{LinkQuery, LinkState};
+use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 
 /// Longest chain of merged IDs to follow.
 const IDS_MAX: usize = 16;

@@ -15,14 +15,14 @@ use super::checklists::is_checklist;
 use super::maintenance::CHECK_INTERVAL;
 use super::{CampaignError, Campaigns, HOME};
 use crate::interfaces::ReadError;
-use crate::ledger::campaign::catalog::CatalogScope;
+use crate::ledger::campaign::registry::CatalogScope;
 use crate::ledger::campaign::team::Retention;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::ledger::responses::Response;
 use crate::ledger::responses::deletion::{DELETIONS_MAX, Deletion, Expiry};
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply, TimeRange};
-use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::util::clock;
 
 /// The wait after a round is 50 times as long as its scans took, within these limits.

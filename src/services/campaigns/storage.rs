@@ -8,11 +8,11 @@ use super::{CampaignError, Campaigns};
 use crate::interfaces::ReadError;
 use crate::ledger::Command;
 use crate::ledger::campaign::Campaign;
-use crate::ledger::campaign::catalog::CatalogScope;
+use crate::ledger::campaign::registry::CatalogScope;
 use crate::ledger::capacity::Capacity;
 use crate::ledger::model::ids::ShardId;
+use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::ledger::responses::query::{CampaignUsage, ResponseQuery, ResponseReply, StoreUsage};
-use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::telemetry::names;
 
 /// The percentage of the limit at which the store counts as nearly full.

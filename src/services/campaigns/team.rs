@@ -8,13 +8,13 @@ use super::checklists::is_checklist;
 use super::{CampaignError, Campaigns, HOME, map_partial_failure, now};
 use crate::interfaces::ReadError;
 use crate::interfaces::calls::CallError;
-use crate::ledger::campaign::catalog::CatalogScope;
 use crate::ledger::campaign::registry::CampaignView;
+use crate::ledger::campaign::registry::CatalogScope;
 use crate::ledger::campaign::team::{Cap, TeamSettings};
 use crate::ledger::campaign::{Campaign, CampaignState};
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::time::Millis;
-use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
+use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::ledger::{Command, Reply};
 
 impl Campaigns {

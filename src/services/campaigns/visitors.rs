@@ -14,7 +14,7 @@ use crate::ledger::campaign::registry::CampaignFilter;
 use crate::ledger::campaign::{Campaign, CampaignState};
 use crate::ledger::model::ids::{EngagementId, ShardId};
 use crate::ledger::model::version::Version;
-use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
+use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::util::clock;
 
 /// How long a node reuses its list of the campaigns for visitors.

@@ -13,11 +13,11 @@ use crate::ledger::campaign::revisions::{HistoryQuery, HistoryReply};
 use crate::ledger::campaign::{Campaign, CampaignSpec};
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::outcomes::outcome::Outcome;
+use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::ledger::responses::filter::ANSWER_PREFIX;
 use crate::ledger::responses::layouts::Layouts;
 use crate::ledger::responses::question_map::{Origin, QuestionMap};
 use crate::ledger::responses::summary::BY_LANGUAGE;
-use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::protocol::api::cursor::Cursor;
 use crate::protocol::kinds::PAGE_ANSWER;
 

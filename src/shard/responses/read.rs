@@ -5,7 +5,7 @@ use std::io;
 use super::ResponseStore;
 use super::store::{Totals, damaged, decode};
 use crate::ledger::Ledger;
-use crate::ledger::campaign::catalog::CatalogScope;
+use crate::ledger::campaign::registry::CatalogScope;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::responses::query::{CampaignUsage, ResponseQuery, ResponseReply, StoreUsage};
 use crate::ledger::responses::summary::{Counter, SummarySpec};

@@ -11,7 +11,7 @@ use super::ResponseStore;
 use super::store::{campaign_of, damaged, encode};
 use super::table::Pair;
 use crate::ledger::Ledger;
-use crate::ledger::campaign::catalog::CatalogScope;
+use crate::ledger::campaign::registry::CatalogScope;
 use crate::shard::snapshot::format::{self, ReadError, SectionStream};
 
 /// The target size of a chunk.

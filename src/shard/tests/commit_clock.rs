@@ -14,12 +14,12 @@ use super::commit_delay::{SHARD, end, node_with};
 use super::support::*;
 use crate::interfaces::{Done, Propose as _};
 use crate::ledger::Command;
+use crate::ledger::features::writes::Identify;
 use crate::ledger::model::command::{Ack, By};
 use crate::ledger::model::ids::{ConnectionId, DeviceId, EdgeId, EventName, ShardId, WindowId};
 use crate::ledger::targeting::Identity;
 use crate::ledger::targeting::attributes::AttributePatch;
 use crate::ledger::targeting::trigger::Track;
-use crate::ledger::targeting::writes::Identify;
 use crate::shard::Shards;
 use crate::util::clock;
 

@@ -5,7 +5,7 @@ use futures_util::{StreamExt as _, TryStreamExt as _, future, stream};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::ledger::campaign::assignment_list::AssignmentRow;
+use crate::ledger::reads::assignment_list::AssignmentRow;
 use crate::protocol::code::Code;
 use crate::services::campaigns::Campaigns;
 

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::interfaces::ReadError;
 use crate::ledger::campaign::CampaignSpec;
-use crate::ledger::campaign::catalog::CatalogScope;
+use crate::ledger::campaign::registry::CatalogScope;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::responses::questions::Question;
 use crate::protocol::kinds::{self, Fault};

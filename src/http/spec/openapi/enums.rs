@@ -9,12 +9,12 @@ use utoipa::openapi::{Array, ArrayBuilder, Object, ObjectBuilder, OneOfBuilder, 
 use crate::interfaces::health::HealthState;
 use crate::interfaces::members::NodeState;
 use crate::ledger::campaign::CampaignState;
-use crate::ledger::campaign::explain::Cause;
 use crate::ledger::campaign::options::OnRequest;
 use crate::ledger::model::engagement::{Scope, SettleOn, Targets};
 use crate::ledger::model::reply::State;
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
-use crate::ledger::targeting::usage::ValueType;
+use crate::ledger::reads::explain::Cause;
+use crate::ledger::reads::usage::ValueType;
 use crate::protocol::code::Code;
 use crate::services::campaigns::statistics::Verdict;
 

@@ -4,15 +4,15 @@
 use std::collections::BTreeSet;
 
 use super::*;
-use crate::ledger::campaign::evaluated_change::EvaluatedChange;
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
+use crate::ledger::storage::due_index::Expiry;
 use crate::ledger::storage::snapshot::{UserExtension, encode};
-use crate::ledger::user::due::Expiry;
-use crate::ledger::user::settled::{Settled, Times};
+use crate::ledger::user::state::evaluated_change::EvaluatedChange;
+use crate::ledger::user::state::settled::{Settled, Times};
 
 const CARRY: Millis = Millis(0);
 

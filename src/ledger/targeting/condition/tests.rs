@@ -7,9 +7,9 @@ use proptest::prelude::*;
 use serde_json::{Value as Json, json};
 
 use super::*;
-use crate::ledger::campaign::tags::Tags;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::targeting::attributes::Attributes;
+use crate::ledger::targeting::tags::Tags;
 use crate::seeded::seeded;
 
 /// 2027-01-15T00:00:00Z.

@@ -1,0 +1,84 @@
+//! Applies a merge step, and indexes the merged IDs that have responses.
+
+use crate::ledger::features::moves::take_moves_to;
+use crate::ledger::ledger::Ledger;
+use crate::ledger::merge::{MergeStep, Stage};
+use crate::ledger::model::effect::Effect;
+use crate::ledger::model::ids::UserId;
+use crate::ledger::model::reply::MergeReply;
+use crate::ledger::responses::{PendingDuplicate, ResponseChange, ResponseKey};
+use crate::ledger::user::state::User;
+
+impl Ledger {
+    /// Applies one merge step. Only `Begin` and `Give` may create the user.
+    pub(crate) fn merge(&mut self, id: &UserId, other: &UserId, step: &MergeStep, effects: &mut Vec<Effect>) -> MergeReply {
+        match *step {
+            MergeStep::MarkDuplicate { campaign, window } => {
+                self.change_responses(ResponseChange::MarkDuplicate(ResponseKey { campaign, user: id.clone(), window }, self.now));
+                return MergeReply::Done;
+            }
+            MergeStep::DuplicateMarked { campaign, window } => {
+                let marked = PendingDuplicate { key: ResponseKey { campaign, user: other.clone(), window }, user: id.clone() };
+                self.campaigns.collection.pending_duplicates.remove(&marked);
+                return MergeReply::Done;
+            }
+            MergeStep::Unlink => self.campaigns.collection.forget_user(other),
+            _ => {}
+        }
+        if matches!(step, MergeStep::Begin | MergeStep::Give { .. }) {
+            if !self.has_room_for_user() && self.users.hot(id).is_none() {
+                return MergeReply::Full;
+            }
+            self.users.get_or_insert(id);
+        }
+        // These steps name an erased ID on a shard that does not apply its erasure, or that applied it long before.
+        let is_erasing = |user: &User| user.open_merges().any(|(_, stage)| matches!(stage, Stage::Forgotten(_)));
+        self.storage_effects.has_erased |= *step == MergeStep::Unlink || self.users.hot(id).is_some_and(is_erasing);
+        let reply = self.with_user(id, effects, |user, context| {
+            user.mark_identified();
+            let reply = user.merge(context, other, step);
+            // The scan for leftovers may have passed this user already.
+            if matches!(step, MergeStep::Take(_) | MergeStep::TakeWithResponses(..)) && context.settings.version.limits_targeting_data() {
+                user.free_leftovers(context);
+            }
+            reply
+        });
+        if matches!(step, MergeStep::Forget { .. }) {
+            self.finish_erasure(id);
+        }
+        reply.unwrap_or(MergeReply::Unknown)
+    }
+
+    /// Adds a user's entries to `kept_merges`.
+    pub(in crate::ledger) fn index_kept_ids(&mut self, id: &UserId, kept: impl IntoIterator<Item = UserId>) {
+        self.kept_merges.extend(kept.into_iter().map(|from| (from, Some(id.clone()))));
+    }
+
+    /// Runs a merge step, which is the only way for a user's kept IDs to change, and updates their index.
+    pub(in crate::ledger) fn reindexing_kept_ids<R>(&mut self, id: &UserId, step: impl FnOnce(&mut Ledger) -> R) -> R {
+        let kept = |ledger: &Ledger| Vec::from_iter(ledger.users.hot(id).into_iter().flat_map(User::kept_ids).cloned());
+        for from in kept(self) {
+            self.kept_merges.remove(&(from, Some(id.clone())));
+        }
+        let result = step(self);
+        self.index_kept_ids(id, kept(self));
+        result
+    }
+
+    /// Returns this shard's users into whom an ID with stored responses was merged.
+    pub(crate) fn merge_targets(&self, id: &UserId) -> Vec<UserId> {
+        let entries = self.kept_merges.range((id.clone(), None)..).take_while(|(from, _)| from == id && !mutant!(MergeTargetNotFound));
+        entries.filter_map(|(_, target)| target.clone()).collect()
+    }
+
+    /// Returns the keys that a response may have had before, as far as the user `id` has recorded them.
+    pub(crate) fn former_keys(&self, id: &UserId, key: &ResponseKey) -> Vec<ResponseKey> {
+        let Some(user) = self.known(id) else { return Vec::new() };
+        let mut moves = user.participations.get(key.campaign).moves;
+        // A merge under earlier rules has no `Move`, but nearly always keeps the window.
+        let merged = user.merges().map(|merge| (merge.from.clone(), key.window));
+        let mut former = Vec::from_iter(merged.filter(|location| moves.iter().all(|step| step.from != *location)));
+        former.extend(take_moves_to(&mut moves, &(key.user.clone(), key.window)));
+        former.into_iter().map(|(user, window)| ResponseKey { campaign: key.campaign, user, window }).collect()
+    }
+}

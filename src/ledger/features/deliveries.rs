@@ -1,0 +1,330 @@
+//! A user's campaign deliveries, also called copies.
+//!
+//! They are ordinary deliveries that are created when a campaign reaches the user, updated in place when it is edited,
+//! and withdrawn when it is withdrawn.
+
+use crate::ledger::campaign::registry::{Campaigns, Due, KNOWN_MAX, Listable};
+use crate::ledger::model::content::Content;
+use crate::ledger::model::effect::PersonalValues;
+use crate::ledger::model::ids::EngagementId;
+use crate::ledger::model::limits::Settings;
+use crate::ledger::model::reply::{ListReply, State};
+use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::version::Version;
+use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
+use crate::ledger::targeting::attributes::Attributes;
+use crate::ledger::user::context::{Context, OutcomeSubject};
+use crate::ledger::user::settle::Ending;
+use crate::ledger::user::state::User;
+use crate::ledger::user::state::delivery::Delivery;
+use crate::ledger::user::state::evaluated_change::EvaluatedChange;
+use crate::ledger::user::state::profile::Listing;
+use crate::ledger::user::state::settled::Settled;
+use crate::ledger::user::state::spread::Spread;
+
+/// Returns the maximum number of campaigns that list one user. A campaign that ended by time or quota keeps its list,
+/// because an edit can reopen it.
+fn listings_max(version: Version) -> usize {
+    if version.exempts_ended_campaigns() { KNOWN_MAX } else { 256 }
+}
+
+impl User {
+    /// Applies campaign edits and withdrawals to the user's listings and open deliveries.
+    pub fn apply_campaign_changes(&mut self, context: &mut Context<'_>) {
+        if !self.evaluated_change.is_complete_at(context.campaigns.changes())
+            && let Some(profile) = &mut self.profile
+        {
+            profile.listed.retain(|listing| context.campaigns.is_current(&listing.id, listing.campaign_number));
+        }
+        let mut index = 0;
+        while self.replay.copies_count() > 0 && index < self.replay.len() {
+            let delivery = self.replay.get(index);
+            match context.campaigns.due_of(delivery) {
+                // The first offer raced with an edit that assumed there was none, so the user starts again.
+                Some(due) if !due.is_deliverable || delivery.state > State::Queued && !has_same_flow(&delivery.content, &due.content) => {
+                    self.settle(context, index, Ending::because(State::Withdrawn, Reason::Reset));
+                }
+                Some(due) if delivery.is_of_campaign() && !is_up_to_date(delivery, &due, context.settings.window_length) => {
+                    let mut delivery = self.replay.remove(index);
+                    let has_new_content = delivery.content.revision() != due.content.revision();
+                    let unseen_after = delivery.content.unseen_after();
+                    (delivery.closes_at, delivery.expires_at) = ends(&due, delivery.published_at, context.settings.window_length);
+                    delivery.replace_content(due.content, context.settings.version);
+                    if context.settings.version.campaign_edit_moves_unseen() {
+                        delivery.reschedule_unseen(unseen_after, context.at);
+                    }
+                    if has_new_content {
+                        self.send_update(context, &mut delivery);
+                    }
+                    self.replay.insert(delivery);
+                    // A new priority may have reordered the buffer.
+                    index = 0;
+                }
+                None if delivery.is_of_campaign() => self.settle(context, index, Ending::because(State::Withdrawn, Reason::Publisher)),
+                _ => index += 1,
+            }
+        }
+    }
+
+    /// Returns whether a campaign change may affect the user and has not been applied yet.
+    pub fn is_behind_campaigns(&self, campaigns: &Campaigns, settings: &Settings, at: LedgerTime) -> bool {
+        let may_get_more = !self.evaluated_change.is_complete_at(campaigns.changes())
+            && (self.devices.is_present() || self.has_pending_listing(campaigns, at, settings.version));
+        let has_old_request = self.replay.iter().any(|delivery| delivery.has_old_request(settings.version));
+        may_get_more || has_old_request || self.has_outdated_copies(campaigns, settings.window_length)
+    }
+
+    /// Returns whether a listing needs work while the user is offline: its campaign is due for delivery, or is gone and
+    /// the listing can be removed.
+    fn has_pending_listing(&self, campaigns: &Campaigns, at: LedgerTime, version: Version) -> bool {
+        let mut listed = self.profile.iter().flat_map(|profile| &profile.listed);
+        listed.any(|Listing { id, campaign_number, .. }| {
+            let runs = || campaigns.is_running_with_list(id, at) && !self.has_received(campaigns, at, version, id);
+            !version.sweep_checks_listings() || !campaigns.is_current(id, *campaign_number) || runs()
+        })
+    }
+
+    /// Returns the number of campaigns that list the user.
+    pub fn listings_count(&self) -> usize {
+        self.profile.as_ref().map_or(0, |profile| profile.listed.len())
+    }
+
+    /// Returns the campaign change count at the user's last visit, whether or not every delivery could be created.
+    pub fn visited_change(&self) -> u64 {
+        self.evaluated_change.change_count()
+    }
+
+    /// Marks a connected user as visited even if a delivery has to wait, so that the sweep moves on to other users.
+    pub fn mark_visited(&mut self, context: &Context<'_>) {
+        let changes = context.campaigns.changes();
+        if context.settings.version.sweep_visits_connected_first()
+            && !self.devices.is_empty()
+            && !self.evaluated_change.is_complete_at(changes)
+        {
+            self.evaluated_change = EvaluatedChange::incomplete(changes);
+        }
+    }
+
+    /// Returns whether any campaign delivery differs from the current state of its campaign.
+    pub fn has_outdated_copies(&self, campaigns: &Campaigns, window_length: Millis) -> bool {
+        let is_outdated = |delivery: &Delivery| {
+            delivery.is_of_campaign() && campaigns.due_of(delivery).is_none_or(|due| !is_up_to_date(delivery, &due, window_length))
+        };
+        self.replay.copies_count() > 0 && self.replay.iter().any(is_outdated)
+    }
+
+    /// Returns whether the user is connected or listed, and so can receive campaigns.
+    pub fn may_get_campaigns(&self) -> bool {
+        self.devices.is_present() || self.profile.as_ref().is_some_and(|profile| !profile.listed.is_empty())
+    }
+
+    /// Creates a delivery for each running campaign that targets the user and has not been delivered yet.
+    pub fn join_campaigns(&mut self, context: &mut Context<'_>) {
+        if self.evaluated_change.is_complete_at(context.campaigns.changes()) || !self.may_get_campaigns() {
+            return;
+        }
+        // Wait for a merge in progress, because the old ID may already have settled these campaigns.
+        if self.merge_wait_until(context.settings).is_some_and(|until| until > context.at) {
+            return;
+        }
+        let (mut selected, bytes_before) = (context.campaigns.for_user(&self.subject(context)), self.participations.bytes());
+        selected.sort_by_key(|id| !context.campaigns.followed.contains(id));
+        for id in selected {
+            if !self.may_receive(context.campaigns, context.at, context.settings.version, &id) {
+                continue;
+            }
+            if self.replay.of(&id).next().is_some() {
+                self.make_ordinary(context, &id);
+                continue;
+            }
+            // Every attach repeats this evaluation. A listed user's delivery waits for a matching device instead.
+            let is_listed = context.campaigns.is_running_with_list(&id, context.at);
+            if !is_listed && !context.campaigns.device_filter(&id, context.at, context.settings.version).accepts_any(&self.devices) {
+                continue;
+            }
+            // Retry on the next command, when there may be room.
+            if self.reserve_campaign_delivery(context).is_err() {
+                return;
+            }
+            self.clear_unfinished(context, &id);
+            self.create_campaign_delivery(context, &id);
+            // Another campaign may require or exclude the variant that was just assigned.
+            if self.participations.bytes() > bytes_before && context.campaigns.followed.contains(&id) {
+                return self.join_campaigns(context);
+            }
+        }
+        self.schedule_follow_ups(context);
+        self.evaluated_change = EvaluatedChange::complete(context.campaigns.changes());
+    }
+
+    /// Returns whether an open delivery, a record of this ID or the control group blocks the campaign.
+    pub(crate) fn has_received(&self, campaigns: &Campaigns, at: LedgerTime, version: Version, id: &EngagementId) -> bool {
+        self.replay.of(id).next().is_some() || !self.may_receive(campaigns, at, version, id)
+    }
+
+    /// The opposite of [`User::has_received`], except that a delivery which only a request has opened blocks nothing.
+    pub(crate) fn may_receive(&self, campaigns: &Campaigns, at: LedgerTime, version: Version, id: &EngagementId) -> bool {
+        let is_blocked = self.spreads.iter().any(|spread| spread.is_of(id))
+            || self.replay.of(id).any(|delivery| !delivery.is_on_demand())
+            || self.settled.of(id).any(|record| record.blocks_campaign(campaigns, at, version))
+            || !self.participations.is_empty() && campaigns.get(id).is_some_and(|campaign| self.is_in_control(campaign));
+        !is_blocked
+    }
+
+    /// Removes the record of a delivery that expired before the user's turn. Returns whether that delivery had been
+    /// offered, or `None` if there is no such record.
+    fn remove_premature_record(&mut self, context: &mut Context<'_>, due: &Due) -> Option<bool> {
+        let (id, version) = (due.content.id(), context.settings.version);
+        let is_early = |record: &Settled| {
+            record.campaign_delivery.is_some_and(|past| due.content.campaign() == Some(past.campaign_number))
+                && context.campaigns.expired_prematurely(&id, record, version)
+        };
+        let early = self.settled.of(&id).find(is_early)?;
+        self.remove_record(context, &early);
+        if early.data.is_some_and(|data| data.is_target_missing) {
+            context.campaigns.count(&due.content, |totals| totals.add_missing(early.step, -1));
+        }
+        early.campaign_delivery.map(|past| past.was_offered)
+    }
+
+    /// Ends a control user's wait for a campaign.
+    fn hold_back(&mut self, context: &mut Context<'_>, content: &Content) {
+        self.finish_trigger(content.campaign());
+        let mut listed = self.profile.iter_mut().flat_map(|profile| &mut profile.listed);
+        if let Some(listing) = listed.find(|listing| content.campaign() == Some(listing.campaign_number) && listing.is_waiting) {
+            listing.is_waiting = false;
+            context.campaigns.count(content, |totals| totals.waiting -= 1);
+        }
+    }
+
+    /// Assigns the user and creates the delivery. Control users pass the same checks first, so the arms are comparable.
+    pub(super) fn create_campaign_delivery(&mut self, context: &mut Context<'_>, id: &EngagementId) {
+        let experiment = context.campaigns.get(id).filter(|campaign| campaign.is_experiment()).cloned();
+        let arm = experiment.and_then(|campaign| self.assign(context, &campaign));
+        let Some(due) = context.campaigns.due(id, arm) else { return };
+        if !due.is_deliverable {
+            return self.hold_back(context, &due.content);
+        }
+        let ended_early = self.remove_premature_record(context, &due);
+        self.last_sequence += 1;
+        let window = context.next_window();
+        let (closes_at, expires_at) = ends(&due, context.at, context.settings.window_length);
+        let spread = Spread {
+            sequence: self.last_sequence,
+            window,
+            published_at: context.at,
+            closes_at,
+            expires_at,
+            has_deliveries: false,
+            ended: None,
+            content: due.content.clone(),
+        };
+        self.replay.insert(Delivery { arm, ..spread.into_delivery() });
+        self.mark_delivered(due.content.campaign());
+        context.report(OutcomeKind::Published, OutcomeSubject { arm, ..OutcomeSubject::engagement(id.clone(), Some(window)) });
+        let listing = self.profile.as_mut().and_then(|profile| {
+            profile.listed.iter_mut().find(|listing| due.content.campaign() == Some(listing.campaign_number) && listing.is_waiting)
+        });
+        match listing {
+            // The user has counted as waiting since being listed.
+            Some(listing) => {
+                listing.is_waiting = false;
+                context.campaigns.count(&due.content, |totals| {
+                    totals.expired -= i64::from(ended_early.is_some());
+                    totals.offered -= i64::from(ended_early == Some(true));
+                });
+            }
+            None => context.campaigns.count(&due.content, |totals| match ended_early {
+                // Replace the expired delivery in the totals, so that the user is counted once.
+                Some(was_offered) => {
+                    totals.moved(State::Expired, State::Queued);
+                    totals.offered -= i64::from(was_offered);
+                }
+                None => totals.waiting += 1,
+            }),
+        }
+    }
+
+    /// Adds the user to a campaign's list.
+    pub fn list(&mut self, context: &mut Context<'_>, id: &EngagementId) -> ListReply {
+        let campaign_number = match context.campaigns.listing(id, context.at) {
+            Listable::Number(campaign_number) => campaign_number,
+            Listable::Unknown => return ListReply::Unknown,
+            Listable::Ended => return ListReply::Ended,
+            Listable::NotByName => return ListReply::NotByName,
+        };
+        let is_waiting = !self.has_received(context.campaigns, context.at, context.settings.version, id);
+        let profile = self.profile.get_or_insert_default();
+        if profile.is_listed(campaign_number) {
+            return ListReply::Duplicate;
+        }
+        if profile.listed.len() >= listings_max(context.settings.version) {
+            return ListReply::Full;
+        }
+        profile.listed.push(Listing { id: id.clone(), campaign_number, is_waiting });
+        context.campaigns.count_of(id, campaign_number, |totals| {
+            totals.listed += 1;
+            totals.waiting += i64::from(is_waiting);
+        });
+        self.evaluated_change.invalidate();
+        ListReply::Listed
+    }
+
+    /// Takes over a listing from a merged ID.
+    pub fn receive_listing(&mut self, context: &mut Context<'_>, Listing { id, campaign_number, is_waiting }: Listing) {
+        let has_received = self.has_received(context.campaigns, context.at, context.settings.version, &id);
+        let profile = self.profile.get_or_insert_default();
+        let is_new = !profile.is_listed(campaign_number) && profile.listed.len() < listings_max(context.settings.version);
+        let still_waits = is_waiting && is_new && !has_received;
+        if is_waiting && !still_waits {
+            context.campaigns.count_of(&id, campaign_number, |totals| totals.moved(State::Queued, State::Withdrawn));
+        }
+        if is_new {
+            profile.listed.push(Listing { id, campaign_number, is_waiting: still_waits });
+        }
+    }
+
+    /// Removes an erased user from all lists, and counts waiting listings as dropped.
+    pub fn leave_lists(&mut self, context: &mut Context<'_>) {
+        let listed = self.profile.as_mut().map(|profile| std::mem::take(&mut profile.listed));
+        for Listing { id, campaign_number, is_waiting } in listed.into_iter().flatten() {
+            if is_waiting {
+                context.campaigns.count_of(&id, campaign_number, |totals| totals.moved(State::Queued, State::Dropped));
+            }
+        }
+    }
+
+    /// Returns the user's values if the delivery's campaign is personalised. A token tag overrides an attribute.
+    pub(crate) fn personal_values(&self, campaigns: &Campaigns, delivery: &Delivery) -> Option<PersonalValues> {
+        let campaign = (delivery.is_of_campaign() || delivery.is_test).then(|| campaigns.get(&delivery.id()))??;
+        let names = Some(&campaign.spec().options.personalize).filter(|names| !names.is_empty())?;
+        let tags = self.profile.as_ref().and_then(|profile| profile.tags.as_ref()).map(Attributes::from_tags);
+        let value = |name: &str| tags.as_ref().and_then(|tags| tags.get(name)).or_else(|| self.targeting()?.attributes.get(name)).cloned();
+        Some(PersonalValues(names.iter().map(|name| (name.clone(), value(name))).collect()))
+    }
+}
+
+/// Returns `closes_at` and `expires_at` for a campaign delivery.
+fn ends(due: &Due, published_at: LedgerTime, window_length: Millis) -> (LedgerTime, LedgerTime) {
+    let content: &Content = &due.content;
+    let closes_at = published_at.plus(content.window().unwrap_or(window_length)).min(due.ends_at.unwrap_or(LedgerTime(u64::MAX)));
+    let expires_at = content.ttl().map_or(closes_at, |ttl| published_at.plus(ttl));
+    (closes_at, expires_at.min(closes_at))
+}
+
+/// Returns whether two contents agree in the fields that progress and holders depend on.
+fn has_same_flow(one: &Content, other: &Content) -> bool {
+    (one.steps(), one.settle_on(), one.targets()) == (other.steps(), other.settle_on(), other.targets())
+}
+
+/// Returns whether a delivery matches its campaign's current content and end time.
+fn is_up_to_date(delivery: &Delivery, due: &Due, window_length: Millis) -> bool {
+    delivery.content.revision() == due.content.revision() && delivery.closes_at == ends(due, delivery.published_at, window_length).0
+}
+
+impl Campaigns {
+    /// Returns the current content and end time for a delivery, or `None` if its campaign was withdrawn.
+    pub fn due_of(&self, delivery: &Delivery) -> Option<Due> {
+        self.of(&delivery.content).map(|stored| stored.due(delivery.arm))
+    }
+}

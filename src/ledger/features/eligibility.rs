@@ -1,0 +1,106 @@
+//! A user must stay eligible for a campaign until its delivery is shown.
+//!
+//! Otherwise the offer is withdrawn. The delivery stays open, because a device may have shown it before the withdraw
+//! arrived, and because the user may become eligible again. The same applies to a user who has not begun to answer when
+//! the campaign's quota is filled.
+
+use super::selection::Subject;
+use crate::ledger::campaign::Campaign;
+use crate::ledger::campaign::registry::{Campaigns, has_started};
+use crate::ledger::model::content::Content;
+use crate::ledger::model::effect::{Action, WithdrawReason};
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::user::context::Context;
+use crate::ledger::user::state::User;
+use crate::ledger::user::state::delivery::Delivery;
+
+impl Delivery {
+    /// Returns the reason for taking the delivery from a device while it stays open.
+    pub(crate) fn release_reason(&self, context: &Context<'_>) -> WithdrawReason {
+        if context.campaigns.is_surplus(self) { WithdrawReason::QuotaFilled } else { WithdrawReason::Moved }
+    }
+
+    /// Returns whether this is a campaign delivery that the user has neither seen nor requested.
+    fn depends_on_eligibility(&self) -> bool {
+        self.is_of_campaign() && !self.is_seen() && !self.is_exempt()
+    }
+}
+
+impl User {
+    pub(super) fn subject<'a>(&'a self, context: &'a Context<'_>) -> Subject<'a> {
+        Subject::of(context.user, self, context.campaigns, context.at, context.settings.version)
+    }
+
+    /// Returns whether a delivery may still be offered. Once the user has begun it, the user may always finish it.
+    pub fn is_still_targeted(&self, context: &Context<'_>, delivery: &Delivery) -> bool {
+        is_targeted(&self.subject(context), context, delivery)
+    }
+
+    /// Returns whether no device may keep the delivery.
+    pub fn is_ineligible_for(&self, context: &Context<'_>, delivery: &Delivery) -> bool {
+        context.settings.version.requires_eligibility_until_shown() && !self.is_still_targeted(context, delivery)
+    }
+
+    /// Returns whether the user has an unseen delivery that waits for the campaign's trigger, after an edit of the
+    /// trigger.
+    pub fn waits_for_trigger(&self, context: &Context<'_>, campaign: &Campaign) -> bool {
+        context.settings.version.requires_eligibility_until_shown()
+            && self.replay.of(campaign.id()).any(Delivery::depends_on_eligibility)
+            && !self.subject(context).is_triggered(campaign)
+    }
+
+    /// Withdraws the offers that the user is no longer eligible for, and schedules the next check that depends on time.
+    ///
+    /// A holder on a lease cannot receive a withdraw. It is checked when it reattaches.
+    pub fn withdraw_ineligible(&mut self, context: &mut Context<'_>) {
+        let may_hold_offers = self.replay.copies_count() > 0 && self.devices.attached_count() > 0;
+        if !may_hold_offers || !context.settings.version.requires_eligibility_until_shown() {
+            return;
+        }
+        let subject = self.subject(context);
+        let is_ineligible = |delivery: &Delivery| !delivery.holders().is_empty() && !is_targeted(&subject, context, delivery);
+        let ineligible: Vec<usize> = (0..self.replay.len()).filter(|index| is_ineligible(self.replay.get(*index))).collect();
+        if let Some(at) = self.next_eligibility_change(&subject, context) {
+            self.evaluate_campaigns_at(at);
+        }
+        for index in ineligible {
+            let delivery = self.replay.get_mut(index);
+            for holder in delivery.holders().to_vec() {
+                let Some(connection) = self.devices.connection_of(&holder.device) else { continue };
+                let (id, window, reason, at) = (delivery.id(), delivery.window, delivery.release_reason(context), context.at);
+                context.send(connection, Action::Withdraw { id, window, reason, at });
+                delivery.demote_holder(&holder.device);
+            }
+        }
+    }
+
+    fn next_eligibility_change(&self, subject: &Subject<'_>, context: &Context<'_>) -> Option<LedgerTime> {
+        let unseen = self.replay.iter().filter(|delivery| delivery.depends_on_eligibility());
+        unseen.filter_map(|delivery| subject.next_audience_change(&context.campaigns.of(&delivery.content)?.snapshot.campaign)).min()
+    }
+}
+
+fn is_targeted(subject: &Subject<'_>, context: &Context<'_>, delivery: &Delivery) -> bool {
+    let is_manual = || context.campaigns.of(&delivery.content).is_some_and(|stored| stored.snapshot.campaign.spec().options.is_manual);
+    if context.campaigns.is_surplus(delivery) || delivery.was_snoozed && !delivery.is_exempt() && is_manual() {
+        return false;
+    }
+    let ignores_edits = !context.settings.version.campaign_edit_affects_unseen() || !delivery.depends_on_eligibility();
+    ignores_edits || mutant!(CampaignEditIgnored) || context.campaigns.targets_user(&delivery.content, subject)
+}
+
+impl Campaigns {
+    /// Returns whether a delivery's campaign has all the answers that its quota asks for, and the user has not begun it.
+    pub fn is_surplus(&self, delivery: &Delivery) -> bool {
+        let has_begun = delivery.step > 0 || delivery.data().is_some();
+        self.has_filled && !has_begun && self.of(&delivery.content).is_some_and(|stored| stored.snapshot.campaign.is_filled)
+    }
+
+    /// Returns whether a delivery's campaign has started and still targets the user.
+    pub fn targets_user(&self, content: &Content, subject: &Subject<'_>) -> bool {
+        self.of(content).map(|stored| &stored.snapshot.campaign).is_some_and(|campaign| {
+            let is_launched = has_started(campaign, subject.at) && !campaign.spec().options.is_draft;
+            is_launched && subject.stays_eligible(campaign)
+        })
+    }
+}

@@ -1,0 +1,288 @@
+//! A user's history with a campaign, which the `$campaign` condition of a follow-up tests.
+//!
+//! The history comes from deliveries and records. A result is stored separately only if the campaign remembers answers,
+//! or if a follow-up names the campaign when the record expires.
+
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use time::OffsetDateTime;
+
+use super::deletion::AnswerSource;
+use super::participation::Participation;
+use super::selection::Subject;
+use crate::ledger::campaign::experiment::Arm;
+use crate::ledger::campaign::registry::Campaigns;
+use crate::ledger::campaign::{Audience, Campaign, CampaignState};
+use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::extensible::impl_extensible;
+use crate::ledger::model::ids::EngagementId;
+use crate::ledger::model::reply::State;
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::version::Version;
+use crate::ledger::outcomes::outcome::Reason;
+use crate::ledger::responses::filter::ANSWER_PREFIX;
+use crate::ledger::responses::question_map::{Origin, QuestionMap};
+use crate::ledger::responses::questions::{Question, valid_answers};
+use crate::ledger::targeting::attributes::Value;
+use crate::ledger::targeting::condition::{Condition, Inputs};
+use crate::ledger::user::context::Context;
+use crate::ledger::user::state::User;
+use crate::ledger::user::state::settled::Settled;
+
+/// Maximum number of questions whose answers a campaign remembers.
+pub const REMEMBER_MAX: usize = 4;
+
+/// How a delivery ended.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
+pub(crate) struct CampaignResult {
+    pub state: State,
+    pub at: LedgerTime,
+    /// Ratings, button positions and choice IDs, by question ID, as the user sent them.
+    pub answers: Vec<(String, Value)>,
+    /// The revision and the arm that the user answered. `None` without answers, or under rule version 8.
+    #[serde(default)]
+    pub seen: Option<(u64, Option<Arm>)>,
+    /// Whether the answers were deleted.
+    #[serde(default)]
+    is_deleted: bool,
+    /// The response that the answers came from. `None` without one, and before rule version 11.
+    #[serde(default)]
+    pub source: Option<AnswerSource>,
+}
+impl_extensible!(
+    CampaignResult,
+    released: 3,
+    first: u32,
+    as_released: |result| result.seen.is_none() && !result.is_deleted && result.source.is_none(),
+    until 4: |result| !result.is_deleted && result.source.is_none(),
+    until 5: |result| result.source.is_none()
+);
+
+impl CampaignResult {
+    /// Returns `None` if the delivery was never offered, was reset, or belongs to an earlier campaign with the same ID.
+    fn of(record: &Settled, campaign: &Campaign) -> Option<CampaignResult> {
+        let is_received =
+            record.campaign_delivery.is_none_or(|past| past.campaign_number == campaign.number && (past.was_offered || past.was_seen));
+        let is_reset = record.state == State::Withdrawn && record.reason == Some(Reason::Reset);
+        (is_received && !is_reset).then(|| CampaignResult {
+            state: record.state,
+            at: record.times.settled_at,
+            answers: Vec::new(),
+            seen: None,
+            is_deleted: false,
+            source: None,
+        })
+    }
+
+    fn has_user_input(&self) -> bool {
+        matches!(self.state, State::Completed | State::Dismissed) || self.had_answers()
+    }
+
+    fn had_answers(&self) -> bool {
+        !self.answers.is_empty() || self.is_deleted
+    }
+
+    pub fn delete_answers(&mut self) {
+        *self = CampaignResult { answers: Vec::new(), seen: None, is_deleted: true, source: None, ..*self };
+    }
+}
+
+/// Returns remembered answers with the keys that summaries and filters use.
+fn with_current_keys(map: &QuestionMap, origin: &Origin, answers: Vec<(String, Value)>) -> Vec<(String, Value)> {
+    if map.has_current_keys(origin) {
+        return answers;
+    }
+    let data = serde_json::Value::Object(answers.into_iter().map(|(id, value)| (id, value.to_json())).collect()).to_string();
+    let current: serde_json::Map<String, serde_json::Value> =
+        serde_json::from_slice(&map.with_current_keys(origin, data.as_bytes())).unwrap_or_default();
+    current.into_iter().filter_map(|(key, json)| Some((key, Value::from_json(&json)?))).collect()
+}
+
+impl Participation {
+    /// Keeps the later result, except that a round which the user ignored does not replace one with input.
+    pub(super) fn add_result(&mut self, result: Option<CampaignResult>) {
+        let both = self.result.take().into_iter().chain(result);
+        self.result = both.max_by_key(|result| (result.has_user_input(), result.at, result.had_answers()));
+    }
+
+    pub fn names_responses(&self) -> bool {
+        !self.moves.is_empty() || self.result.as_ref().is_some_and(|result| result.source.is_some())
+    }
+
+    pub fn has_deleted_answers(&self) -> bool {
+        self.result.as_ref().is_some_and(|result| result.is_deleted)
+    }
+
+    /// Keeps one of the results of two merged IDs. A completion outranks any other state.
+    pub(crate) fn merge_results(&mut self, results: impl Iterator<Item = CampaignResult>, context: &Context<'_>) {
+        let outranks = |result: &CampaignResult| result.state == State::Completed && context.settings.version.completion_survives_merge();
+        let (completions, others): (Vec<_>, Vec<_>) = results.partition(outranks);
+        for result in if completions.is_empty() { others } else { completions } {
+            self.add_result(Some(result));
+        }
+    }
+}
+
+impl Audience {
+    /// Returns the campaigns whose history the audience tests.
+    pub(crate) fn followed(&self) -> &[EngagementId] {
+        if let Audience::Match(condition) = self { condition.followed_ids() } else { &[] }
+    }
+}
+
+impl Campaign {
+    /// Returns whether this campaign has not ended by `at`, and its audience tests the history of another campaign.
+    #[must_use]
+    pub fn depends_on(&self, other: &EngagementId, at: LedgerTime) -> bool {
+        self.id() != other && self.state(at) != CampaignState::Ended && self.spec().audience.followed().contains(other)
+    }
+
+    fn origin(&self, revision: u64, arm: Option<Arm>) -> Origin {
+        Origin::new(revision, self.variant(arm).map(|variant| variant.id.clone()))
+    }
+
+    /// Returns the questions that `remember` names, once for each payload.
+    pub(crate) fn remembered_questions(&self) -> Vec<Question> {
+        let ids = &self.spec().options.remember;
+        let questions = self.spec().payloads().filter(|_| !ids.is_empty()).flat_map(Question::all_of);
+        questions.filter(|question| question.can_be_remembered() && ids.contains(&question.id)).collect()
+    }
+}
+
+impl User {
+    /// Stores the result of a settled delivery if its campaign remembers answers. `data` answers this revision.
+    pub(crate) fn remember_answers(&mut self, context: &Context<'_>, record: &Settled, data: Option<&Payload>, revision: u64) {
+        let campaigns: &Campaigns = context.campaigns;
+        self.reevaluate_follow_ups(campaigns, &record.id);
+        let Some(stored) = campaigns.by_id.get(&record.id).filter(|stored| !stored.remembered.is_empty()) else { return };
+        let Some(data) = data else { return self.store_result(context, record, Vec::new(), None) };
+        let Some(map) = campaigns.question_map(&record.id, context.settings.version) else {
+            return self.store_result(context, record, valid_answers(&stored.remembered, data), None);
+        };
+        let campaign = &stored.snapshot.campaign;
+        let is_remembered = |question: &&Question| question.can_be_remembered() && campaign.spec().options.remember.contains(&question.id);
+        let questions: Vec<Question> =
+            map.questions_seen(&campaign.origin(revision, record.arm)).iter().filter(is_remembered).cloned().collect();
+        self.store_result(context, record, valid_answers(&questions, data), Some(revision));
+    }
+
+    /// Stores the results that follow-ups and checklists need from the records that expire now.
+    pub(crate) fn keep_followed_results(&mut self, context: &Context<'_>) {
+        let in_checklists = context.campaigns.in_checklists.iter().filter(|_| context.settings.version.keeps_ticks());
+        let records = context.campaigns.followed.iter().chain(in_checklists).flat_map(|id| self.settled.of(id));
+        let expiring: Vec<Settled> = records.filter(|record| record.times.forget_at(context.settings.window_carry) <= context.at).collect();
+        expiring.iter().for_each(|record| self.store_result(context, record, Vec::new(), None));
+    }
+
+    fn store_result(&mut self, context: &Context<'_>, record: &Settled, answers: Vec<(String, Value)>, revision: Option<u64>) {
+        let Some(campaign) = context.campaigns.get(&record.id).filter(|campaign| campaign.keeps_user_state()) else { return };
+        if self.is_abandoned_replay(campaign, record, context.settings.version) {
+            return;
+        }
+        let seen = revision.filter(|_| !answers.is_empty()).map(|revision| (revision, record.arm));
+        let version = context.settings.version;
+        let source = AnswerSource::of(record).filter(|_| revision.is_some() && version.deletes_exactly());
+        let mut result = CampaignResult::of(record, campaign).map(|result| CampaignResult { answers, seen, source, ..result });
+        // The answers of an earlier delivery stay while its response is the one that counts, and so does their deletion.
+        let is_deleted_attempt =
+            |other: Settled| other.is_deleted() && other.state != State::Completed && other.is_of_round(context, campaign);
+        let keeps_deletion = || {
+            version.deletes_exactly()
+                && self.participations.get(campaign.number).has_deleted_answers()
+                && self.records_of(campaign).any(is_deleted_attempt)
+        };
+        let keeps_answers = version.counts_person_once()
+            && !record.has_answers()
+            && (self.unfinished(context, campaign).has_responses() || keeps_deletion());
+        self.participations.update(campaign.number, |own| {
+            if let Some((result, earlier)) = result.as_mut().zip(own.result.clone()).filter(|_| keeps_answers) {
+                *result = CampaignResult { state: result.state, at: result.at, ..earlier };
+            }
+            own.add_result(result);
+        });
+    }
+
+    /// Returns whether the user has completed the campaign, in any round that the ledger remembers.
+    pub(super) fn has_completed(&self, campaign: &Campaign) -> bool {
+        let recorded = self.settled.of(campaign.id()).filter_map(|record| CampaignResult::of(&record, campaign));
+        let mut results = recorded.chain(self.participations.get(campaign.number).result);
+        campaign.keeps_user_state() && results.any(|result| result.state == State::Completed)
+    }
+
+    /// Returns whether the record must leave an earlier completion as the user's result.
+    fn is_abandoned_replay(&self, campaign: &Campaign, record: &Settled, version: Version) -> bool {
+        let yields = record.state == State::Withdrawn || record.is_superseded() && record.state != State::Completed;
+        version.requests_lapse() && yields && self.has_completed(campaign)
+    }
+
+    /// Forces a new evaluation of the campaigns if a follow-up tests this one. Returns whether one does.
+    pub(crate) fn reevaluate_follow_ups(&mut self, campaigns: &Campaigns, id: &EngagementId) -> bool {
+        let is_followed = campaigns.followed.contains(id);
+        if is_followed {
+            self.evaluated_change.invalidate();
+        }
+        is_followed
+    }
+
+    /// Schedules an evaluation for the time at which a follow-up's delay, such as `"$olderThan": "2d"`, passes.
+    pub(super) fn schedule_follow_ups(&mut self, context: &Context<'_>) {
+        if context.campaigns.followed.is_empty() {
+            return;
+        }
+        let subject = self.subject(context);
+        let follow_ups = context.campaigns.active().filter(|campaign| !campaign.spec().audience.followed().is_empty());
+        let running = follow_ups.filter(|campaign| campaign.state(context.at) == CampaignState::Running);
+        if let Some(at) = running.filter_map(|campaign| subject.next_audience_change(campaign)).min() {
+            self.evaluate_campaigns_at(at);
+        }
+    }
+
+    /// Returns whether a condition tests an answer that was deleted. A negation would otherwise select the user.
+    pub(super) fn lacks_tested_answer(&self, condition: &Condition, campaigns: &Campaigns) -> bool {
+        condition.followed_ids().iter().any(|id| {
+            campaigns.get(id).is_some_and(|campaign| self.participations.get(campaign.number).has_deleted_answers())
+                && condition.rules(Some(id)).names().iter().any(|name| name.starts_with(ANSWER_PREFIX))
+        })
+    }
+
+    /// Returns the fields that `$campaign` can test.
+    pub(super) fn history(&self, campaign: &Campaign, subject: &Subject<'_>) -> Inputs {
+        let mut own = self.participations.get(campaign.number);
+        let records = self.settled.of(campaign.id()).filter(|record| !self.is_abandoned_replay(campaign, record, subject.version));
+        let is_ranked = subject.version.history_ignores_outranked_results();
+        let is_completion =
+            |record: Settled| record.state == State::Completed && record.blocks_campaign(subject.campaigns, subject.at, subject.version);
+        own.result.take_if(|result| is_ranked && result.state != State::Completed && self.records_of(campaign).any(is_completion));
+        let skips_superseded = is_ranked && own.result.as_ref().is_some_and(CampaignResult::had_answers);
+        records
+            .filter(|record| !(skips_superseded && record.is_superseded()))
+            .for_each(|record| own.add_result(CampaignResult::of(&record, campaign)));
+        let open = self.replay.of(campaign.id()).map(|delivery| delivery.state).find(|state| *state > State::Queued);
+        let result = own.result.filter(|result| result.has_user_input() || open.is_none());
+        let winner = self.arm_after_winner(campaign).filter(|_| result.is_some() || open.is_some());
+        let arm = winner.or(own.assignment.and_then(|assignment| assignment.delivered_arm()));
+        let fields = [
+            ("state", json!(result.as_ref().map(|result| result.state).or(open))),
+            ("at", json!(result.as_ref().and_then(|result| timestamp(result.at)))),
+            ("variant", json!(campaign.variant(arm).map(|variant| &variant.id))),
+        ];
+        let answers = result.filter(|result| !result.answers.is_empty()).into_iter().flat_map(|result| {
+            // An answer from rule version 8 is read against the oldest layout.
+            let (revision, arm) = result.seen.unwrap_or((0, arm));
+            match subject.campaigns.question_map(campaign.id(), subject.version) {
+                Some(map) => with_current_keys(map, &campaign.origin(revision, arm), result.answers),
+                None => result.answers,
+            }
+        });
+        let (names, values): (Vec<String>, Vec<Value>) = answers.map(|(id, value)| (format!("{ANSWER_PREFIX}{id}"), value)).unzip();
+        let fields = fields.iter().filter_map(|(name, json)| Some((*name, Value::from_json(json)?)));
+        Inputs::of_values(fields.chain(names.iter().map(String::as_str).zip(values)), subject.at)
+    }
+}
+
+/// Formats a time as RFC 3339, which explanations can quote.
+fn timestamp(at: LedgerTime) -> Option<String> {
+    let time = OffsetDateTime::from_unix_timestamp(i64::try_from(at.0 / 1_000).ok()?).ok()?;
+    Some(format!("{}T{:02}:{:02}:{:02}.{:03}Z", time.date(), time.hour(), time.minute(), time.second(), at.0 % 1_000))
+}

@@ -1,0 +1,25 @@
+//! Counts the users who never found the target of a tour's stop.
+//!
+//! Only the current step can be missing, so a delivery needs one flag. The count remains if the delivery ends at that
+//! step without the user's action.
+
+use crate::ledger::user::context::Context;
+use crate::ledger::user::state::delivery::Delivery;
+
+impl Delivery {
+    /// Counts the target of `step`, which starts at 1, as missing. Ignores a repeated or outdated report.
+    pub fn report_missing(&mut self, context: &mut Context<'_>, step: u8) {
+        let was_found = step == 1 && self.is_seen();
+        if self.is_of_campaign() && step == self.step + 1 && !was_found && !self.is_target_missing {
+            self.is_target_missing = true;
+            context.campaigns.count(&self.content, |totals| totals.add_missing(self.step, 1));
+        }
+    }
+
+    /// Reverts a report, because the user has seen the current step. Call this before advancing the step.
+    pub fn clear_missing(&mut self, context: &mut Context<'_>) {
+        if std::mem::take(&mut self.is_target_missing) {
+            context.campaigns.count(&self.content, |totals| totals.add_missing(self.step, -1));
+        }
+    }
+}

@@ -1,0 +1,39 @@
+//! What campaigns add to one user's deliveries. The core calls these functions only through `hooks`.
+//!
+//! | Question | File |
+//! |---|---|
+//! | Does a campaign select the user? | `selection` |
+//! | When is its delivery created, updated or withdrawn? | `deliveries`, `eligibility` |
+//! | When does it repeat? | `rounds` |
+//! | Does the global cap hold it back? | `cap` |
+//! | What does a request or a survey link open, and for how long? | `requests`, `lapse` |
+//! | How are visitors limited? | `visitors` |
+//! | Which items are ticked, and which stops of a tour had no target? | `checklists`, `missing_targets` |
+//! | Which variant does the user get, and what can a follow-up test? | `experiments`, `follow_up`, `participation` |
+//! | Which answers are stored, and which response counts? | `recording`, `unfinished` |
+//! | How are the answers of one response found and deleted? | `moves`, `deletion` |
+//! | How do attributes change, and when does an event trigger a campaign? | `targeting`, `writes`, `triggers` |
+//! | How is a campaign shown as a test? | `test_delivery`, `picker` |
+
+pub(super) mod selection;
+pub(super) mod deliveries;
+pub(super) mod eligibility;
+pub(super) mod rounds;
+pub(super) mod cap;
+pub(super) mod requests;
+pub(super) mod lapse;
+pub(super) mod visitors;
+pub(super) mod checklists;
+pub(super) mod missing_targets;
+pub(super) mod experiments;
+pub mod follow_up;
+pub(super) mod participation;
+pub(super) mod recording;
+pub(super) mod unfinished;
+pub(super) mod moves;
+pub(super) mod deletion;
+pub(super) mod targeting;
+pub mod writes;
+pub(super) mod triggers;
+pub(super) mod test_delivery;
+pub mod picker;

@@ -1,0 +1,61 @@
+//! Finds the answers that a merge has separated from their response, also after the redirect has ended.
+//!
+//! - A settled response stays under the old ID, while its remembered answers move. The target keeps that ID permanently,
+//!   and `Ledger::kept_merges` indexes those entries.
+//! - An open response moves, while its outcomes stay under the old ID. The target keeps a [`Move`] until the response is
+//!   deleted or its campaign is removed.
+
+use serde::{Deserialize, Serialize};
+
+use crate::ledger::merge::Merge;
+use crate::ledger::model::ids::{UserId, WindowId};
+use crate::ledger::user::context::Context;
+use crate::ledger::user::state::User;
+
+/// A response's key within its campaign.
+type Location = (UserId, WindowId);
+
+/// The keys of a response before and after a merge.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Move {
+    pub from: Location,
+    pub to: Location,
+}
+
+impl Move {
+    pub fn names(&self, id: &UserId) -> bool {
+        self.from.0 == *id || self.to.0 == *id
+    }
+}
+
+/// Removes the moves that lead to a location, directly or not, and returns where each began.
+pub(crate) fn take_moves_to(moves: &mut Vec<Move>, location: &Location) -> Vec<Location> {
+    let mut former = Vec::new();
+    while let Some(index) = moves.iter().position(|step| step.to == *location || former.contains(&step.to)) {
+        former.push(moves.remove(index).from);
+    }
+    former
+}
+
+impl User {
+    pub(crate) fn add_move(&mut self, context: &Context<'_>, campaign: u64, from: Location, window: WindowId) {
+        if context.settings.version.deletes_exactly() && !mutant!(MoveNotRecorded) {
+            self.participations.update(campaign, |own| own.moves.push(Move { from, to: (context.user.clone(), window) }));
+        }
+    }
+
+    /// Earlier rules recorded no moves. When one of their merges expires, any response that was open during it may have
+    /// moved.
+    pub(crate) fn infer_moves(&mut self, context: &Context<'_>) {
+        let is_due = |merge: &&Merge| merge.at <= context.campaigns.collection.moves_since && merge.has_expired(context.at);
+        for merge in Vec::from_iter(self.merges().filter(is_due).cloned()) {
+            let open = self.replay.iter().filter(|open| open.data().is_some()).map(|open| (open.id(), open.window));
+            let settled = self.settled.iter().filter(|record| record.has_response(context) && record.times.settled_at >= merge.at);
+            for (id, window) in Vec::from_iter(open.chain(settled.map(|record| (record.id, record.window)))) {
+                if let Some(campaign) = context.campaigns.get(&id).filter(|_| window.opened_at() <= merge.at) {
+                    self.add_move(context, campaign.number, (merge.from.clone(), window), window);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,247 @@
+//! Counts a user's events towards each campaign's trigger, and runs the trigger's timers.
+//!
+//! ```text
+//! counting ─ count reached ─ delayed ─ delay over ─ ready ─ delivery created ─ delivered ─ shown: entry removed
+//!     └───────────────────────────── not shown in time ─┴──────────────────────────┘
+//! ```
+//!
+//! An expiry keeps the count, so the next matching event triggers the campaign again. The timers start at
+//! the event's own time. An event that is older than the trigger's expiry only counts.
+
+use serde::{Deserialize, Serialize};
+
+use crate::ledger::campaign::Campaign;
+use crate::ledger::capacity::Capacity;
+use crate::ledger::model::extensible::impl_extensible;
+use crate::ledger::model::ids::EngagementId;
+use crate::ledger::model::reply::{State, TrackReply};
+use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::version::Version;
+use crate::ledger::outcomes::outcome::Reason;
+use crate::ledger::targeting::Identity;
+use crate::ledger::targeting::trigger::{Track, Trigger};
+use crate::ledger::user::context::Context;
+use crate::ledger::user::settle::Ending;
+use crate::ledger::user::state::User;
+use crate::ledger::user::state::delivery::Delivery;
+
+/// How long, and for how many of a user's newest matching events, a repeated ID is recognized.
+const DEDUPLICATION: Millis = Millis(24 * 3_600_000);
+const COUNTED_MAX: usize = 1_024;
+
+/// A user's progress towards one campaign's trigger.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
+pub(crate) struct Progress {
+    pub campaign: EngagementId,
+    /// The campaign's number.
+    pub campaign_number: u64,
+    /// The trigger's fingerprint. If an edit changes it, the count starts again.
+    trigger: u64,
+    pub count: u32,
+    last_event_at: LedgerTime,
+    pub stage: Stage,
+}
+impl_extensible!(Progress);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Stage {
+    Counting,
+    Delayed { ready_at: LedgerTime, until: LedgerTime },
+    Ready { until: LedgerTime },
+    Delivered { until: LedgerTime },
+}
+
+impl Progress {
+    /// Returns whether this entry counts the events of the campaign's current trigger.
+    pub fn is_of(&self, campaign: &Campaign) -> bool {
+        self.campaign_number == campaign.number && campaign.trigger().is_some_and(|trigger| trigger.fingerprint() == self.trigger)
+    }
+
+    /// Returns whether the campaign's current trigger has fired and has not expired. An edit may have raised its count
+    /// since.
+    pub fn has_fired(&self, campaign: &Campaign, version: Version) -> bool {
+        let is_short = version.requires_eligibility_until_shown() && campaign.trigger().is_some_and(|trigger| self.count < trigger.count);
+        self.is_of(campaign) && !is_short && matches!(self.stage, Stage::Ready { .. } | Stage::Delivered { .. })
+    }
+
+    /// Returns when the current stage ends.
+    pub fn due(&self, retention: Millis) -> LedgerTime {
+        match self.stage {
+            Stage::Counting => self.last_event_at.plus(retention),
+            Stage::Delayed { ready_at, .. } => ready_at,
+            Stage::Ready { until } | Stage::Delivered { until } => until,
+        }
+    }
+
+    /// Counts an event that arrives at `at`. The user must not have an open delivery for which the trigger has fired.
+    fn count_event(&mut self, trigger: &Trigger, occurred_at: LedgerTime, at: LedgerTime) {
+        (self.count, self.last_event_at) = (self.count.saturating_add(1), at);
+        let is_recent = at.since(occurred_at) <= trigger.expires;
+        if is_recent && self.count >= trigger.count && matches!(self.stage, Stage::Counting | Stage::Delivered { .. }) {
+            let ready_at = occurred_at.plus(trigger.delay);
+            self.stage = Stage::Delayed { ready_at, until: ready_at.plus(trigger.expires) };
+        }
+    }
+
+    /// Adds the progress of a merged ID. If only the sum reaches the count, the next event triggers the campaign.
+    pub(super) fn absorb(&mut self, other: Progress) {
+        if other.trigger == self.trigger {
+            self.count = self.count.saturating_add(other.count);
+            self.last_event_at = self.last_event_at.max(other.last_event_at);
+            self.stage = if self.stage == Stage::Counting { other.stage } else { self.stage };
+        } else if other.last_event_at > self.last_event_at {
+            *self = other;
+        }
+    }
+}
+
+/// The times and keys of a user's recent matching events, oldest first.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct CountedEvents(Vec<(LedgerTime, u64)>);
+
+impl CountedEvents {
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub fn bytes(&self) -> usize {
+        size_of_val(&*self.0)
+    }
+
+    fn contains(&self, key: u64) -> bool {
+        self.0.iter().any(|(_, known)| *known == key)
+    }
+
+    fn insert(&mut self, key: u64, at: LedgerTime) {
+        // After a merge, the last entry may be stamped by a clock that was ahead.
+        self.0.insert(self.0.partition_point(|(known, _)| *known <= at), (at, key));
+        self.0.drain(..self.0.len().saturating_sub(COUNTED_MAX));
+    }
+
+    pub fn absorb(&mut self, other: CountedEvents) {
+        other.0.into_iter().for_each(|(at, key)| self.insert(key, at));
+    }
+
+    pub fn pass_time(&mut self, at: LedgerTime) {
+        self.0.drain(..self.0.partition_point(|(counted_at, _)| counted_at.plus(DEDUPLICATION) <= at));
+    }
+
+    /// Returns when the newest key expires. Older ones are removed whenever the user is processed.
+    pub fn next_due(&self) -> Option<LedgerTime> {
+        self.0.last().map(|(at, _)| at.plus(DEDUPLICATION))
+    }
+}
+
+impl User {
+    /// Counts an event, once, for each running campaign whose trigger it matches and that the user can still receive.
+    pub(crate) fn track(&mut self, context: &mut Context<'_>, track: &Track, capacity: Capacity) -> TrackReply {
+        if track.issued_at > 0 && self.is_signed_out(track.issued_at) {
+            return TrackReply::SignedOut;
+        }
+        if track.is_visitor {
+            self.set_visited_at(Some(context.at));
+        }
+        if self.targeting().is_some_and(|targeting| targeting.counted.contains(track.key)) && !mutant!(EventCountsTwice) {
+            return TrackReply::Done;
+        }
+        if self.convert(context, track) == TrackReply::Stale {
+            return TrackReply::Stale;
+        }
+        let Some(mut campaigns) = context.campaigns.triggered_by(track, context.at) else { return TrackReply::Stale };
+        campaigns.retain(|campaign| !self.is_visitor() || campaign.spec().options.is_for_visitors);
+        if campaigns.is_empty() {
+            return TrackReply::Done;
+        }
+        if context.bytes_left == 0 || !capacity.accepts_targeting(self) {
+            return TrackReply::Full;
+        }
+        let version = context.settings.version;
+        campaigns.retain(|campaign| {
+            self.may_receive(context.campaigns, context.at, version, campaign.id()) || self.waits_for_trigger(context, campaign)
+        });
+        let targeting = self.targeting_for_update(if track.is_anonymous { Identity::Anonymous } else { Identity::Known });
+        targeting.counted.insert(track.key, context.at);
+        targeting.progress.retain(|progress| context.campaigns.is_current(&progress.campaign, progress.campaign_number));
+        for campaign in campaigns {
+            let Some(trigger) = campaign.trigger() else { continue };
+            let earlier = targeting.progress.iter().position(|progress| progress.campaign_number == campaign.number);
+            let earlier = earlier.map(|index| targeting.progress.remove(index)).filter(|progress| progress.is_of(&campaign));
+            let mut progress = earlier.unwrap_or_else(|| Progress {
+                campaign: campaign.id().clone(),
+                campaign_number: campaign.number,
+                trigger: trigger.fingerprint(),
+                count: 0,
+                last_event_at: context.at,
+                stage: Stage::Counting,
+            });
+            // An edit may have raised the count after the trigger fired.
+            if progress.count < trigger.count && version.requires_eligibility_until_shown() {
+                progress.stage = Stage::Counting;
+            }
+            progress.count_event(trigger, track.occurred_at.map_or(context.at, |at| at.min(context.at)), context.at);
+            targeting.progress.push(progress);
+        }
+        self.pass_triggers(context);
+        TrackReply::Done
+    }
+
+    /// Ends the stages that are due.
+    pub(crate) fn pass_triggers(&mut self, context: &mut Context<'_>) {
+        let (at, version) = (context.at, context.settings.version);
+        while let Some((retention, list)) = self.targeting_mut().map(|targeting| (targeting.retention(), &mut targeting.progress))
+            && let Some(index) = list.iter().position(|progress| progress.due(retention) <= at)
+        {
+            let number = list[index].campaign_number;
+            match list[index].stage {
+                Stage::Counting => drop(list.remove(index)),
+                Stage::Delayed { until, .. } => {
+                    list[index].stage = Stage::Ready { until };
+                    self.evaluated_change.invalidate();
+                    let has_delivery =
+                        self.replay.iter().any(|delivery| delivery.content.campaign() == Some(number) && !delivery.is_on_demand());
+                    if has_delivery && version.requires_eligibility_until_shown() {
+                        self.mark_delivered(Some(number));
+                    }
+                }
+                Stage::Ready { .. } | Stage::Delivered { .. } => {
+                    let progress = &mut list[index];
+                    // After an edit of the trigger, the delivery waits for the new one.
+                    let is_current =
+                        context.campaigns.get(&progress.campaign).is_some_and(|campaign| progress.has_fired(campaign, version));
+                    progress.stage = Stage::Counting;
+                    if is_current || !version.requires_eligibility_until_shown() {
+                        self.expire_unseen(context, number);
+                    }
+                }
+            }
+        }
+    }
+
+    fn expire_unseen(&mut self, context: &mut Context<'_>, campaign: u64) {
+        let is_late = |delivery: &Delivery| {
+            let is_unseen = !delivery.is_seen() && !delivery.is_exempt();
+            delivery.content.campaign() == Some(campaign) && is_unseen && context.campaigns.has_trigger(&delivery.content)
+        };
+        if let Some(index) = self.replay.position(is_late) {
+            self.settle(context, index, Ending::because(State::Expired, Reason::Ttl));
+        }
+    }
+
+    /// Records that a campaign has a delivery, so that one trigger never creates a second.
+    pub(crate) fn mark_delivered(&mut self, campaign: Option<u64>) {
+        let list = self.targeting_mut().into_iter().flat_map(|targeting| &mut targeting.progress);
+        for progress in list.filter(|progress| Some(progress.campaign_number) == campaign) {
+            if let Stage::Ready { until } = progress.stage {
+                progress.stage = Stage::Delivered { until };
+            }
+        }
+    }
+
+    /// Resets the count of a campaign that was shown. Its next round needs the full count again.
+    pub(crate) fn finish_trigger(&mut self, campaign: Option<u64>) {
+        if let Some(targeting) = self.targeting_mut() {
+            targeting.progress.retain(|progress| Some(progress.campaign_number) != campaign);
+        }
+    }
+}

@@ -1,0 +1,77 @@
+//! Visitors: users who have not signed in, and whose token Engage has issued to anyone who asked.
+//!
+//! Anyone can create visitors, so their state uses only the first half of a shard's limit, and expires.
+
+use crate::ledger::model::command::Ack;
+use crate::ledger::model::engagement::{Payload, SettleOn};
+use crate::ledger::model::limits::Settings;
+use crate::ledger::model::reply::State;
+use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
+use crate::ledger::user::context::{Context, OutcomeSubject};
+use crate::ledger::user::settle::Ending;
+use crate::ledger::user::state::User;
+use crate::ledger::user::state::delivery::Delivery;
+use crate::ledger::user::state::profile::Profile;
+
+/// How long a visitor's state is kept after the last connection or event.
+pub(crate) const VISITOR_RETENTION: Millis = Millis(30 * 24 * 3_600_000);
+
+pub(crate) fn visitor_bytes_max(settings: &Settings) -> u64 {
+    settings.ledger_bytes_max / 2
+}
+
+impl User {
+    pub fn is_visitor(&self) -> bool {
+        self.visited_at().is_some()
+    }
+
+    fn visited_at(&self) -> Option<LedgerTime> {
+        self.targeting()?.visited_at
+    }
+
+    /// Marks the user as a visitor who was active at `at`, or as a signed-in user if `at` is `None`.
+    pub fn set_visited_at(&mut self, at: Option<LedgerTime>) {
+        if at.is_some() || self.is_visitor() {
+            self.ensure_targeting().visited_at = at;
+        }
+    }
+
+    /// Returns the size of the ledger up to which this user's state may grow.
+    pub fn ledger_bytes_max(&self, settings: &Settings) -> u64 {
+        if self.is_visitor() { visitor_bytes_max(settings) } else { settings.ledger_bytes_max }
+    }
+
+    /// Returns whether an ack's data would stay in the ledger although visitors have no room for it. An ack that settles
+    /// the delivery frees its data, so a visitor can always finish.
+    pub(crate) fn exceeds_visitor_limit(&self, context: &Context<'_>, delivery: &Delivery, ack: &Ack) -> bool {
+        let size = |data: Option<&Payload>| data.map_or(0, |data| data.0.len() as u64);
+        let stays_open = || match ack.is_dismiss {
+            true => delivery.content.snooze().is_some(),
+            false => ack.step < u32::from(delivery.content.steps()) && delivery.content.settle_on() == SettleOn::Completed,
+        };
+        self.is_visitor() && size(ack.data.as_ref()).saturating_sub(size(delivery.data())) > context.bytes_left && stays_open()
+    }
+
+    /// Drops the state of a visitor who has been idle for too long. Responses, totals and conversions stay.
+    pub(crate) fn expire_idle_visitor(&mut self, context: &mut Context<'_>) {
+        let Some(visited_at) = self.visited_at() else { return };
+        if !self.devices.is_empty() {
+            return self.set_visited_at(Some(context.at));
+        }
+        if visited_at.plus(VISITOR_RETENTION) > context.at {
+            return;
+        }
+        while !self.replay.is_empty() {
+            self.settle(context, 0, Ending::because(State::Expired, Reason::WindowClosed));
+        }
+        for spread in self.spreads.drain(..).filter(|spread| spread.is_waiting()) {
+            let about = OutcomeSubject::engagement(spread.id(), Some(spread.window));
+            context.report(OutcomeKind::Expired, OutcomeSubject { reason: Some(Reason::WindowClosed), ..about });
+        }
+        self.leave_lists(context);
+        // An erasure needs the merged IDs to find their responses.
+        let Profile { signed_out, merges, .. } = self.profile.take().map(|profile| *profile).unwrap_or_default();
+        *self = User { profile: Some(Box::new(Profile { signed_out, merges, ..Profile::default() })), ..User::default() };
+    }
+}

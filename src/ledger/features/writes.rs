@@ -1,0 +1,174 @@
+//! Writes to a user's attributes, ordered by their times instead of by their arrival.
+//!
+//! Analytics SDKs retry and reorder their messages. Each attribute therefore keeps the time of its last write, and a
+//! removal keeps its time too, so that an older message cannot restore the value. Times are whole seconds. Within one
+//! second, the later arrival wins.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::targeting::Targeting;
+use crate::ledger::model::extensible::impl_extensible;
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::targeting::Identity;
+use crate::ledger::targeting::attributes::{AttributePatch, Attributes, Value, is_within_limits, json_bytes};
+
+/// How many of a user's newest removals are remembered.
+const REMOVALS_MAX: usize = 64;
+
+/// An `identify` message of an analytics SDK, as it is committed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
+pub struct Identify {
+    /// May exceed the limits for one user.
+    pub patch: AttributePatch,
+    pub identity: Identity,
+    /// The message's time. `None` means the time of the command.
+    pub occurred_at: Option<LedgerTime>,
+}
+impl_extensible!(Identify);
+
+/// When a user's attributes were written and removed. Always empty before rule version 8.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct WriteTimes {
+    /// For each attribute, the seconds from its last write to the user's last update. Empty if all are 0.
+    ages: Box<[u32]>,
+    /// The hash of each removed name and the Unix second of its removal, newest first.
+    removals: Box<[(u64, u64)]>,
+}
+
+impl WriteTimes {
+    pub fn is_empty(&self) -> bool {
+        self.ages.is_empty() && self.removals.is_empty()
+    }
+
+    pub fn has_removals(&self) -> bool {
+        !self.removals.is_empty()
+    }
+
+    /// Keeps only as many of the newest removals as `earlier` has.
+    pub fn limit_removals(&mut self, earlier: &WriteTimes) {
+        self.removals = self.removals.iter().take(earlier.removals.len()).copied().collect();
+    }
+
+    /// Returns the approximate memory use. The estimate for the attributes already covers their ages.
+    pub fn bytes(&self) -> usize {
+        size_of_val(&*self.removals)
+    }
+}
+
+#[derive(Clone, Copy)]
+struct Entry<'a> {
+    value: &'a Value,
+    written_s: u64,
+    /// The size in compact JSON.
+    bytes: usize,
+}
+
+/// A user's attributes during one update. They always stay within the limits.
+pub(super) struct Editor<'a> {
+    now_s: u64,
+    entries: BTreeMap<&'a str, Entry<'a>>,
+    /// The sum of the entries' sizes.
+    bytes: usize,
+    removals: BTreeMap<u64, u64>,
+}
+
+impl<'a> Editor<'a> {
+    /// Starts an update at `now`. A time that a merge brought from a faster clock is lowered to `now`.
+    pub fn new(targeting: Option<&'a Targeting>, now: LedgerTime) -> Editor<'a> {
+        let mut editor = Editor { now_s: seconds(now), entries: BTreeMap::new(), bytes: 0, removals: BTreeMap::new() };
+        if let Some(targeting) = targeting {
+            editor.absorb(targeting);
+        }
+        editor
+    }
+
+    /// Adds the attributes of `other` that are missing here, as far as the limits allow, and then its removals.
+    pub fn absorb(&mut self, other: &'a Targeting) {
+        let ages = other.write_times.ages.iter().copied().chain(std::iter::repeat(0));
+        for ((name, value), age) in other.attributes.iter().zip(ages) {
+            let written_s = seconds(other.updated_at).saturating_sub(age.into()).min(self.now_s);
+            if !self.entries.contains_key(name) && !self.has_newer(name, written_s) {
+                self.insert(name, Entry { value, written_s, bytes: json_bytes(name, value) });
+            }
+        }
+        for &(hash, removed_s) in &other.write_times.removals {
+            self.record_removal(hash, removed_s.min(self.now_s));
+        }
+    }
+
+    /// Applies the changes that no newer write supersedes. Returns the number of values that did not fit.
+    pub fn apply(&mut self, identify: &'a Identify) -> u32 {
+        let written_s = identify.occurred_at.map_or(self.now_s, seconds).min(self.now_s);
+        let only_adds = identify.identity == Identity::Merged;
+        for (name, _) in identify.patch.iter().filter(|(_, value)| value.is_none() && !only_adds) {
+            self.remove(name, written_s);
+        }
+        let is_skipped = |name: &str| self.has_newer(name, written_s) || only_adds && self.entries.contains_key(name);
+        let entry = |name: &'a str, value: &'a Value| (name, Entry { value, written_s, bytes: json_bytes(name, value) });
+        let values = identify.patch.iter().filter(|(name, _)| !is_skipped(name));
+        let mut writes: Vec<_> = values.filter_map(|(name, value)| Some(entry(name, value?))).collect();
+        // Values that shrink come first, then the other updates, and new attributes get the remaining capacity.
+        writes.sort_by_key(|(name, new)| self.entries.get(name).map_or(usize::MAX, |old| new.bytes.saturating_sub(old.bytes)));
+        writes.into_iter().map(|(name, entry)| u32::from(!self.insert(name, entry))).sum()
+    }
+
+    /// Returns whether the attribute was written after `at_s`, or is missing and was removed after it.
+    fn has_newer(&self, name: &str, at_s: u64) -> bool {
+        let is_removed_later = |path: &str| self.removals.get(&xxh3_64(path.as_bytes())).is_some_and(|removed_s| *removed_s > at_s);
+        self.entries
+            .get(name)
+            .map_or_else(|| !self.removals.is_empty() && paths(name).any(is_removed_later), |entry| entry.written_s > at_s)
+    }
+
+    /// Stores a value, or returns `false` if it does not fit.
+    fn insert(&mut self, name: &'a str, entry: Entry<'a>) -> bool {
+        let old = self.entries.get(name);
+        let bytes = self.bytes + entry.bytes - old.map_or(0, |old| old.bytes);
+        let fits = is_within_limits(self.entries.len() + usize::from(old.is_none()), bytes);
+        if fits {
+            self.entries.insert(name, entry);
+            self.bytes = bytes;
+        }
+        fits
+    }
+
+    /// Removes an attribute and those below it, except for values that are newer than `at_s`.
+    fn remove(&mut self, name: &str, at_s: u64) {
+        let is_covered = |known: &str| known.strip_prefix(name).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
+        self.entries.retain(|known, entry| entry.written_s > at_s || !is_covered(known));
+        self.bytes = self.entries.values().map(|entry| entry.bytes).sum();
+        self.record_removal(xxh3_64(name.as_bytes()), at_s);
+    }
+
+    fn record_removal(&mut self, hash: u64, at_s: u64) {
+        let removed_s = self.removals.entry(hash).or_default();
+        *removed_s = at_s.max(*removed_s);
+    }
+
+    /// Returns the state to store. The user's time of the last update must become this update's time.
+    pub fn finish(self) -> (Attributes, WriteTimes) {
+        let ages: Box<[u32]> = self.entries.values().map(|entry| u32::try_from(self.now_s - entry.written_s).unwrap_or(u32::MAX)).collect();
+        let mut removals: Vec<(u64, u64)> = self.removals.into_iter().collect();
+        removals.sort_by_key(|(_, removed_s)| Reverse(*removed_s));
+        removals.truncate(REMOVALS_MAX);
+        let ages = if ages.iter().all(|age| *age == 0) { Box::default() } else { ages };
+        (
+            Attributes::from_sorted(self.entries.into_iter().map(|(name, entry)| (name, entry.value))),
+            WriteTimes { ages, removals: removals.into() },
+        )
+    }
+}
+
+/// Returns the names whose removal also removes `name`: `a`, `a.b` and `a.b.c` for `a.b.c`.
+fn paths(name: &str) -> impl Iterator<Item = &str> {
+    name.match_indices('.').map(|(end, _)| &name[..end]).chain([name])
+}
+
+fn seconds(time: LedgerTime) -> u64 {
+    time.0 / 1_000
+}

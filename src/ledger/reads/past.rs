@@ -1,0 +1,50 @@
+//! Read-only history of an engagement, built from its outcomes. Used when its record has expired or when the user
+//! received it under a merged ID.
+
+use serde::{Deserialize, Serialize};
+
+use crate::ledger::ledger::Ledger;
+use crate::ledger::merge::Stage;
+use crate::ledger::model::ids::{EngagementId, UserId};
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::outcomes::log::OutcomeLog;
+use crate::ledger::outcomes::outcome::Outcome;
+
+/// The history of one engagement of one user, independent of the ledger's records.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PastView {
+    /// The retained outcomes, oldest first.
+    pub timeline: Vec<Outcome>,
+    /// The IDs merged into this user. Outcomes from before a merge remain under those IDs.
+    pub other_ids: Vec<UserId>,
+    /// A delivery that settled after this time still has a record, unless it was reset.
+    pub remembered_since: LedgerTime,
+}
+
+impl PastView {
+    /// Fills in the timeline from the outcome log.
+    #[must_use]
+    pub fn with_timeline(self, outcomes: &OutcomeLog, user: &UserId, id: &EngagementId) -> PastView {
+        let mut timeline = outcomes.of(user, id);
+        timeline.retain(|outcome| outcome.at >= outcomes.history_since);
+        PastView { timeline, ..self }
+    }
+}
+
+impl Ledger {
+    /// Returns a user's history without the timeline, and a cheap clone of the outcome log. Searching the log can be
+    /// slow, so it is left to the caller.
+    #[must_use]
+    pub fn past(&self, user: &UserId) -> (PastView, OutcomeLog) {
+        let carry = self.settings.window_carry;
+        let known = self.users.get(user).map(|known| known.user(carry));
+        let merges = known.iter().flat_map(|known| &known.profile).flat_map(|profile| &profile.merges);
+        let other_ids = merges.filter(|merge| merge.stage == Stage::Over).map(|merge| merge.from.clone()).collect();
+        // Under rule version 1, outcomes have no answers and are not anonymized when a user is erased.
+        let outcomes = if self.settings.version.hides_past_outcomes() { OutcomeLog::default() } else { self.outcomes.clone() };
+        // From rule version 5, every reset has an outcome, so it need not be inferred from a missing record.
+        let remembered_since =
+            if !self.settings.version.reset_always_reports_outcome() { self.now.before(carry) } else { LedgerTime(u64::MAX) };
+        (PastView { timeline: Vec::new(), other_ids, remembered_since }, outcomes)
+    }
+}

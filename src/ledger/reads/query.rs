@@ -1,0 +1,242 @@
+//! Reads of triggers, attributes, explanations, capacity, campaigns, samples, pickers and the audit log, which a
+//! shard's owner serves.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use super::catalog::{CampaignCopy, DefinitionPage};
+use super::explain::Explanation;
+use super::link::{LinkQuery, LinkState};
+use super::lookup::{LookupPage, LookupQuery};
+use super::sample::{MemberPage, MemberQuery, Sample, SampleQuery};
+use crate::ledger::audit::AuditEntry;
+use crate::ledger::campaign::Campaign;
+use crate::ledger::campaign::experiment::ArmCounts;
+use crate::ledger::campaign::registry::CatalogScope;
+use crate::ledger::campaign::revisions::{HistoryQuery, HistoryReply};
+use crate::ledger::campaign::team::TeamSettings;
+use crate::ledger::capacity::Capacity;
+use crate::ledger::features::picker::PickerView;
+use crate::ledger::ledger::Ledger;
+use crate::ledger::model::command::Command;
+use crate::ledger::model::ids::{EngagementId, UserId};
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::version::Version;
+use crate::ledger::responses::ResponseKey;
+use crate::ledger::responses::deletion::Expiry;
+use crate::ledger::targeting::attributes::Attributes;
+use crate::ledger::targeting::condition::Comparison;
+use crate::ledger::targeting::trigger::Trigger;
+
+/// A read. Add new variants at the end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum TargetingQuery {
+    /// The triggers and goals that can still count an event. `known` is the digest of the caller's copy.
+    Triggers {
+        known: u64,
+    },
+    Attributes(UserId),
+    Explain(UserId),
+    /// The newest audit entries.
+    Audit {
+        limit: usize,
+    },
+    Capacity,
+    History(HistoryQuery),
+    Sample(SampleQuery),
+    Picker(UserId),
+    /// The counters of the campaign with this number.
+    Experiment(u64),
+    /// The page of campaign definitions that follows the ID `after`.
+    Definitions {
+        scope: CatalogScope,
+        after: Option<EngagementId>,
+    },
+    /// The edition and totals of each campaign.
+    Copies(CatalogScope),
+    /// The number of merged users who had two variants of the campaign with this number.
+    Crossed(u64),
+    TeamSettings,
+    /// An estimate of the connected users whom the cap keeps from seeing this campaign.
+    HeldByCap(EngagementId),
+    Members(MemberQuery),
+    /// The launched campaigns for visitors that have not ended.
+    ForVisitors,
+    RuleVersion,
+    Link(LinkQuery),
+    Lookup(LookupQuery),
+    /// The highest cutoff of the responses' retention.
+    Expiry,
+    /// For each of these IDs with stored responses, the shard's users that it was merged into, at any time.
+    MergeTargets(Vec<UserId>),
+    /// The keys that a response may have had before a merge. `user` is the respondent's current ID.
+    FormerKeys {
+        user: UserId,
+        key: ResponseKey,
+    },
+    /// The highest cutoff that retention has ever applied.
+    ExpiredBefore,
+}
+
+/// The result of a [`TargetingQuery`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum TargetingReply {
+    /// The shard's owner runs a version without this query.
+    Unsupported,
+    /// The caller's copy of the triggers is current.
+    SameTriggers,
+    /// Triggers whose conditions compare by spelling. The digest of an empty list is 0.
+    Triggers {
+        digest: u64,
+        triggers: Vec<Trigger>,
+    },
+    Attributes(Attributes),
+    /// One entry per campaign that is not deleted, newest first.
+    Explanations(Vec<Explanation>),
+    /// Newest first.
+    Audit(Vec<AuditEntry>),
+    Capacity(Capacity),
+    History(HistoryReply),
+    /// Replaces `Triggers` once conditions compare by meaning. The same triggers then have another digest.
+    TriggersByMeaning {
+        digest: u64,
+        triggers: Vec<Trigger>,
+    },
+    Sample(Sample),
+    Picker(Option<PickerView>),
+    /// One entry per variant, or a single one without variants. Empty for an unknown campaign.
+    Experiment(Vec<ArmCounts>),
+    /// Replaces `TriggersByMeaning` from rule version 9, again with another digest.
+    TriggersWithShortForms {
+        digest: u64,
+        triggers: Vec<Trigger>,
+    },
+    Definitions(DefinitionPage),
+    Copies(Vec<CampaignCopy>),
+    Crossed(i64),
+    TeamSettings(Arc<TeamSettings>),
+    HeldByCap(u64),
+    Members(MemberPage),
+    /// Each payload is reduced to its `kind`.
+    ForVisitors(Vec<Campaign>),
+    RuleVersion(Version),
+    /// `Capacity`, from a shard whose ledger has none for visitors.
+    CapacityWithoutVisitors(Capacity),
+    Link(LinkState),
+    Lookup(LookupPage),
+    Expiry(Expiry),
+    MergeTargets(Vec<Vec<UserId>>),
+    FormerKeys(Vec<ResponseKey>),
+    ExpiredBefore(LedgerTime),
+}
+
+impl TargetingQuery {
+    /// Returns the user whose due timers must fire before the query.
+    #[must_use]
+    pub fn user(&self) -> Option<&UserId> {
+        match self {
+            TargetingQuery::Attributes(user) | TargetingQuery::Explain(user) | TargetingQuery::Picker(user) => Some(user),
+            TargetingQuery::Triggers { .. }
+            | TargetingQuery::Audit { .. }
+            | TargetingQuery::Capacity
+            | TargetingQuery::Experiment(_)
+            | TargetingQuery::Definitions { .. }
+            | TargetingQuery::Copies(_)
+            | TargetingQuery::Crossed(_)
+            | TargetingQuery::TeamSettings
+            | TargetingQuery::HeldByCap(_)
+            | TargetingQuery::Members(_)
+            | TargetingQuery::ForVisitors
+            | TargetingQuery::RuleVersion
+            | TargetingQuery::Link(_)
+            | TargetingQuery::Lookup(_)
+            | TargetingQuery::Expiry
+            | TargetingQuery::ExpiredBefore
+            | TargetingQuery::MergeTargets(_)
+            | TargetingQuery::FormerKeys { .. }
+            | TargetingQuery::History(_)
+            | TargetingQuery::Sample(_) => None,
+        }
+    }
+
+    /// Returns the lowest rule version that can decode the query.
+    #[must_use]
+    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
+    pub fn version(&self) -> Version {
+        match self {
+            TargetingQuery::Capacity => Version::TARGETING_LIMITS,
+            TargetingQuery::History(HistoryQuery::Revisions { .. } | HistoryQuery::Layouts(_)) => Version::REVISIONS,
+            TargetingQuery::History(HistoryQuery::DryRun(commands)) => {
+                commands.iter().map(Command::version).fold(Version::REVISIONS, Version::max)
+            }
+            TargetingQuery::Sample(_) => Version::SAMPLE_QUERY,
+            TargetingQuery::Picker(_) => Version::PICKER,
+            TargetingQuery::Experiment(_) => Version::EXPERIMENTS,
+            TargetingQuery::Definitions { .. } | TargetingQuery::Copies(_) => Version::ARCHIVES,
+            TargetingQuery::Crossed(_) => Version::WINNERS,
+            TargetingQuery::TeamSettings | TargetingQuery::HeldByCap(_) => Version::CAP,
+            TargetingQuery::Members(_) => Version::AUDIENCE_USERS,
+            TargetingQuery::ForVisitors | TargetingQuery::RuleVersion => Version::REQUESTS,
+            TargetingQuery::Link(_) | TargetingQuery::Lookup(_) => Version::LOOKUPS,
+            TargetingQuery::Expiry => Version::DELETIONS,
+            TargetingQuery::MergeTargets(_) | TargetingQuery::FormerKeys { .. } | TargetingQuery::ExpiredBefore => Version::EXACT_DELETIONS,
+            TargetingQuery::Triggers { .. } | TargetingQuery::Attributes(_) | TargetingQuery::Explain(_) | TargetingQuery::Audit { .. } => {
+                Version::TARGETING
+            }
+        }
+    }
+}
+
+impl Ledger {
+    /// Runs a query as of `at`, which may be later than the last command.
+    #[must_use]
+    pub fn query_targeting(&self, query: &TargetingQuery, at: LedgerTime) -> TargetingReply {
+        let at = at.max(self.now);
+        match query {
+            TargetingQuery::Triggers { known } => {
+                let comparison = Comparison::of(self.settings.version);
+                let fold = |digest: u64, trigger: Cow<'_, Trigger>| {
+                    xxh3_64_with_seed(&trigger.fingerprint().to_le_bytes(), digest ^ comparison as u64)
+                };
+                let triggers = || self.campaigns.triggers(at, self.settings.version).map(Cow::into_owned).collect();
+                match (self.campaigns.triggers(at, self.settings.version).fold(0, fold), comparison) {
+                    (digest, _) if digest == *known => TargetingReply::SameTriggers,
+                    (digest, Comparison::BySpelling) => TargetingReply::Triggers { digest, triggers: triggers() },
+                    (digest, Comparison::ByMeaning) => TargetingReply::TriggersByMeaning { digest, triggers: triggers() },
+                    (digest, Comparison::WithShortForms) => TargetingReply::TriggersWithShortForms { digest, triggers: triggers() },
+                }
+            }
+            TargetingQuery::Attributes(user) => {
+                let attributes = self.known(user).and_then(|user| Some(user.targeting()?.attributes.clone()));
+                TargetingReply::Attributes(attributes.unwrap_or_default())
+            }
+            TargetingQuery::Explain(user) => TargetingReply::Explanations(self.explain(user, at)),
+            TargetingQuery::Picker(user) => TargetingReply::Picker(self.known(user).and_then(|user| user.picker())),
+            TargetingQuery::Experiment(number) => TargetingReply::Experiment(self.campaigns.arm_counts(*number, at)),
+            TargetingQuery::Definitions { scope, after } => TargetingReply::Definitions(self.campaign_definitions(*scope, after.as_ref())),
+            TargetingQuery::Copies(scope) => TargetingReply::Copies(self.campaign_copies(*scope)),
+            TargetingQuery::Crossed(number) => TargetingReply::Crossed(self.campaigns.crossed.get(number).copied().unwrap_or(0)),
+            TargetingQuery::TeamSettings => TargetingReply::TeamSettings(Arc::clone(&self.campaigns.team)),
+            TargetingQuery::HeldByCap(campaign) => TargetingReply::HeldByCap(self.held_by_cap(campaign, at)),
+            TargetingQuery::ForVisitors => TargetingReply::ForVisitors(self.campaigns_for_visitors(at)),
+            TargetingQuery::RuleVersion => TargetingReply::RuleVersion(self.settings.version),
+            TargetingQuery::Capacity if self.settings.version.reports_visitor_limits() && self.blocks_visitors() => {
+                TargetingReply::CapacityWithoutVisitors(self.capacity())
+            }
+            TargetingQuery::Capacity => TargetingReply::Capacity(self.capacity()),
+            TargetingQuery::History(query) => TargetingReply::History(self.query_history(query, at)),
+            TargetingQuery::Expiry => TargetingReply::Expiry(self.campaigns.collection.expiry.latest),
+            TargetingQuery::ExpiredBefore => TargetingReply::ExpiredBefore(self.campaigns.collection.expired_before()),
+            TargetingQuery::MergeTargets(ids) => TargetingReply::MergeTargets(ids.iter().map(|id| self.merge_targets(id)).collect()),
+            TargetingQuery::FormerKeys { user, key } => TargetingReply::FormerKeys(self.former_keys(user, key)),
+            TargetingQuery::Link(query) => TargetingReply::Link(self.link_state(query, at)),
+            TargetingQuery::Lookup(query) => TargetingReply::Lookup(self.population(at).look_up(query)),
+            TargetingQuery::Members(query) => TargetingReply::Members(self.population(at).members(query)),
+            TargetingQuery::Sample(query) => TargetingReply::Sample(self.population(at).sample(query)),
+            TargetingQuery::Audit { limit } => TargetingReply::Audit(self.audit.iter().rev().take(*limit).cloned().collect()),
+        }
+    }
+}

@@ -1,0 +1,83 @@
+//! Chooses the device for an offer: one that is targeted, has capacity and, for a single holder, is the active one.
+
+use super::context::Context;
+use super::device_filter::DeviceFilter;
+use super::state::User;
+use super::state::delivery::Delivery;
+use super::state::device::Device;
+use crate::ledger::model::ids::{ConnectionId, DeviceId};
+
+/// An attached device and its capacity for more offers.
+pub(crate) struct Candidate {
+    pub device: DeviceId,
+    pub(crate) connection: ConnectionId,
+    /// Includes one slot beyond `max_in_flight`, which only a requested delivery can take.
+    pub(crate) free_slots: usize,
+    /// The number of requested deliveries that the device has yet to get.
+    pub(crate) awaited_count: usize,
+}
+
+impl Candidate {
+    /// Returns whether the device has capacity, does not hold the delivery yet, and the delivery is not another device's.
+    fn can_hold(&self, delivery: &Delivery) -> bool {
+        let is_requested = delivery.request.as_ref().is_some_and(|request| request.device == self.device) && !mutant!(RequestWaitsForSlot);
+        let reserved_count = if is_requested { 0 } else { self.awaited_count.max(1) };
+        self.free_slots > reserved_count
+            && !delivery.is_held_by(&self.device)
+            && delivery.device().is_none_or(|device| *device == self.device)
+    }
+}
+
+impl User {
+    /// Returns the attached devices with their remaining capacity.
+    pub fn candidates(&self) -> Vec<Candidate> {
+        let attached = self.devices.iter().filter(|device| device.is_attached());
+        attached
+            .map(|device| Candidate {
+                device: device.id.clone(),
+                connection: device.connection,
+                free_slots: (usize::from(device.max_in_flight) + 1).saturating_sub(self.replay.held_count(&device.id)),
+                awaited_count: self.replay.iter().filter(|delivery| delivery.waiting_requester() == Some(&device.id)).count(),
+            })
+            .collect()
+    }
+
+    /// Returns the index of the first candidate that the delivery can be offered to now.
+    pub fn find_candidate(&self, candidates: &[Candidate], delivery: &Delivery, context: &Context<'_>) -> Option<usize> {
+        let has_capacity = |candidate: &Candidate| candidate.can_hold(delivery);
+        let is_due = !delivery.is_waiting(context.at) && !delivery.is_overdue(context.at);
+        if !is_due || !delivery.may_be_offered() || !candidates.iter().any(has_capacity) {
+            return None;
+        }
+        let filter = DeviceFilter::of_delivery(delivery, context);
+        let active = delivery.is_single_holder().then(|| filter.active(&self.devices));
+        let is_target = |candidate: &Candidate| match active {
+            Some(active) => active.is_some_and(|active| active.id == candidate.device),
+            None => self.devices.get(&candidate.device).is_some_and(|device| filter.selects(device)),
+        };
+        let available = candidates.iter().enumerate().filter(|(_, candidate)| has_capacity(candidate) && is_target(candidate));
+        // The requesting device goes first, because the others may have to wait.
+        let (found, candidate) = available.min_by_key(|(_, candidate)| !delivery.is_requested_by(&candidate.device))?;
+        let delivery = &delivery.for_device(&candidate.device);
+        let may_start = self.is_off_other_screens(delivery)
+            && context.campaigns.may_offer(&delivery.content, delivery.state)
+            && self.is_still_targeted(context, delivery)
+            && self.group_wait(delivery, context.at).is_none()
+            && self.cap_wait(context.campaigns, delivery, context.at, context.settings.version).is_none();
+        may_start.then_some(found)
+    }
+
+    /// Returns whether every former holder is attached and will receive its withdraw. A device on a lease may miss it.
+    pub fn is_off_other_screens(&self, delivery: &Delivery) -> bool {
+        mutant!(WithdrawNotAwaited) || delivery.former().iter().all(|device| self.devices.get(device).is_none_or(Device::is_attached))
+    }
+
+    /// Returns the holder that must give the delivery up to a visible device.
+    pub fn hidden_holder(&self, delivery: &Delivery, context: &Context<'_>) -> Option<&Device> {
+        // A delivery whose window has closed stays, because it could not be offered to another device.
+        let may_move = delivery.is_single_holder() && !delivery.is_overdue(context.at);
+        let holder = self.devices.get(&delivery.holders().first().filter(|_| may_move)?.device)?;
+        let is_hidden = holder.is_attached() && !holder.is_visible();
+        (is_hidden && DeviceFilter::of_delivery(delivery, context).active(&self.devices).is_some()).then_some(holder)
+    }
+}

@@ -1,0 +1,94 @@
+//! Selects the devices that may be offered an engagement, by its `show_on` and by the device that requested it.
+
+use super::context::Context;
+use super::state::delivery::Delivery;
+use super::state::device::{Device, Devices};
+use super::state::request::{Request, Stage};
+use crate::ledger::campaign::registry::Campaigns;
+use crate::ledger::model::content::Content;
+use crate::ledger::model::engagement::CHECKLIST_KIND;
+use crate::ledger::model::ids::EngagementId;
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::version::Version;
+use crate::ledger::targeting::condition::{Comparison, Condition, Inputs};
+use crate::ledger::targeting::device::{DeviceContext, web_only};
+
+/// Selects the devices that may be offered an engagement.
+pub(crate) struct DeviceFilter {
+    /// `None` selects all devices.
+    pub show_on: Option<Condition>,
+    /// The number of the campaign whose link is selected too.
+    pub link: Option<u64>,
+    /// The device whose request is in force.
+    pub request: Option<Box<Request>>,
+    /// Whether no other device is selected.
+    pub is_on_demand: bool,
+    pub at: LedgerTime,
+    pub version: Version,
+}
+
+impl DeviceFilter {
+    pub fn new(show_on: Option<Condition>, at: LedgerTime, version: Version) -> DeviceFilter {
+        DeviceFilter { show_on, link: None, request: None, is_on_demand: false, at, version }
+    }
+
+    pub fn of(content: &Content, context: &Context<'_>) -> DeviceFilter {
+        match content.campaign() {
+            Some(_) => context.campaigns.device_filter(&content.id(), context.at, context.settings.version),
+            None => DeviceFilter::new(content.show_on(), context.at, context.settings.version),
+        }
+    }
+
+    /// Like [`DeviceFilter::of`], and follows the delivery's request, which may come from the campaign's link.
+    pub fn of_delivery(delivery: &Delivery, context: &Context<'_>) -> DeviceFilter {
+        DeviceFilter {
+            link: delivery.content.campaign().filter(|_| delivery.is_requested),
+            request: delivery.request.clone(),
+            is_on_demand: delivery.is_on_demand(),
+            ..DeviceFilter::of(&delivery.content, context)
+        }
+    }
+
+    /// Returns the values that `show_on` tests.
+    pub fn inputs(&self, device: &DeviceContext) -> Inputs {
+        Inputs::new(None, Some(device.values()), self.at).compared(Comparison::of(self.version))
+    }
+
+    pub fn accepts(&self, device: &DeviceContext) -> bool {
+        mutant!(ShowOnIgnored) || self.show_on.as_ref().is_none_or(|show_on| show_on.matches(&self.inputs(device)))
+    }
+
+    pub fn selects(&self, device: &Device) -> bool {
+        match &self.request {
+            Some(request) if device.is_link || self.is_on_demand => request.device == device.id,
+            None if self.is_on_demand => false,
+            None if device.is_link => device.id.link_campaign() == self.link,
+            _ => self.accepts(&device.context),
+        }
+    }
+
+    /// Returns whether any attached device matches.
+    pub fn accepts_any(&self, devices: &Devices) -> bool {
+        devices.iter().any(|device| device.is_attached() && self.selects(device))
+    }
+
+    /// Returns the visible, matching device that waits for its request, or else the one that became visible last.
+    pub fn active<'a>(&self, devices: &'a Devices) -> Option<&'a Device> {
+        let waits =
+            |device: &Device| self.request.as_ref().is_some_and(|request| request.stage == Stage::Waiting && request.device == device.id);
+        devices
+            .iter()
+            .filter(|device| device.is_visible() && self.selects(device))
+            .max_by_key(|device| (waits(device), device.visible_order))
+    }
+}
+
+impl Campaigns {
+    /// Returns the filter for the devices that may be offered a campaign.
+    pub fn device_filter(&self, id: &EngagementId, at: LedgerTime, version: Version) -> DeviceFilter {
+        let show_on = self.by_id.get(id).and_then(|stored| {
+            stored.show_on.clone().or_else(|| (version.knows_checklists() && stored.has_kind(&[CHECKLIST_KIND])).then(web_only))
+        });
+        DeviceFilter::new(show_on, at, version)
+    }
+}

@@ -1,0 +1,106 @@
+//! The limits on a user's replay buffer and records, and what happens to a delivery that exceeds them.
+
+use super::context::Context;
+use super::settle::Ending;
+use super::state::delivery::Delivery;
+use super::state::spread::Spread;
+use super::state::{DELIVERY_BYTES, User};
+use crate::ledger::model::limits::{BufferLimits, FOREVER_MAX, Overflow, Settings};
+use crate::ledger::model::reply::{ExceededLimit, State};
+use crate::ledger::model::version::Version;
+use crate::ledger::outcomes::outcome::Reason;
+
+impl User {
+    /// Counts unsettled direct publishes: deliveries in the replay buffer, and spreads that wait for a first device.
+    pub fn buffered_count(&self) -> u64 {
+        (self.replay.len() - self.replay.copies_count()) as u64 + self.spreads.iter().filter(|spread| spread.is_waiting()).count() as u64
+    }
+
+    /// Returns the size of the unsettled direct publishes, including spreads that more devices may still receive.
+    pub fn buffered_bytes(&self) -> u64 {
+        self.replay.bytes() + self.spreads.iter().map(Spread::bytes).sum::<u64>()
+    }
+
+    /// Counts the deliveries that are subject to the record limit.
+    pub fn records_count(&self, version: Version) -> usize {
+        self.replay.len() + self.settled.len() + self.spreads.len() - self.uncounted(version)
+    }
+
+    fn uncounted(&self, version: Version) -> usize {
+        if !version.exempts_forever_records() { 0 } else { self.settled.forever_count().min(FOREVER_MAX) }
+    }
+
+    /// Returns the limits of this user's replay buffer, which are higher after a merge.
+    pub fn buffer_limits(&self, settings: &Settings) -> BufferLimits {
+        let has_merged = self.profile.as_ref().is_some_and(|profile| !profile.merges.is_empty());
+        if has_merged { settings.merged_buffer() } else { settings.buffer() }
+    }
+
+    /// Makes room for one more delivery, or returns the limit that it would exceed.
+    pub fn reserve_buffer_space(&mut self, context: &mut Context<'_>, bytes: u64, limits: BufferLimits) -> Result<(), ExceededLimit> {
+        if context.bytes_left < bytes + DELIVERY_BYTES {
+            return Err(ExceededLimit::Ledger);
+        }
+        self.reserve_record(context)?;
+        let (mut count_max, mut bytes_max) = (limits.deliveries_max + u64::from(mutant!(BufferOneTooMany)), limits.bytes_max);
+        if limits.overflow == Overflow::DropOldest && context.settings.version.merge_doubles_buffer() {
+            // A merge can leave the buffer over its limit. Evict only enough for this delivery, not the whole excess.
+            (count_max, bytes_max) = (count_max.max(self.buffered_count()), bytes_max.max(self.buffered_bytes()));
+        }
+        let fits = |count: u64, held: u64| {
+            if count + 1 > count_max { Err(ExceededLimit::BufferDeliveries) } else { fits_bytes(held + bytes, bytes_max) }
+        };
+        let full = match fits(self.buffered_count(), self.buffered_bytes()) {
+            Ok(()) => return Ok(()),
+            Err(full) => full,
+        };
+        if limits.overflow == Overflow::Reject {
+            return Err(full);
+        }
+        let droppable: Vec<u64> = self.replay.iter().filter(|delivery| delivery.is_droppable()).map(Delivery::bytes).collect();
+        // Deliveries on screen are never dropped. Drop nothing if dropping all the others would not be enough.
+        fits(self.buffered_count() - droppable.len() as u64, self.buffered_bytes() - droppable.iter().sum::<u64>())?;
+        while fits(self.buffered_count(), self.buffered_bytes()).is_err() {
+            let oldest = self.replay.oldest_unheld().expect("the delivery fits once all unheld deliveries are dropped");
+            self.settle(context, oldest, Ending::because(State::Dropped, Reason::BufferFull));
+        }
+        Ok(())
+    }
+
+    pub(crate) fn reserve_record(&mut self, context: &Context<'_>) -> Result<(), ExceededLimit> {
+        let Settings { version, records_max, window_carry, .. } = *context.settings;
+        let records_max = records_max as usize;
+        if self.records_count(version) >= records_max {
+            let others = self.replay.len() + self.spreads.len();
+            let settled_max = (records_max + self.uncounted(version)).saturating_sub(others + 1);
+            self.settled.make_room(settled_max, context.at, window_carry);
+        }
+        if self.records_count(version) >= records_max { Err(ExceededLimit::Records) } else { Ok(()) }
+    }
+
+    /// Inserts a delivery that was already accepted. If it does not fit, it settles immediately as dropped.
+    pub fn insert_or_drop(&mut self, context: &mut Context<'_>, delivery: Delivery, limits: BufferLimits) {
+        let reserved = if delivery.is_of_campaign() {
+            self.reserve_campaign_delivery(context)
+        } else {
+            self.reserve_buffer_space(context, delivery.bytes(), limits)
+        };
+        let (sequence, device) = (delivery.sequence, delivery.device().cloned());
+        self.replay.insert(delivery);
+        if reserved.is_err() {
+            let index = self.replay.position(|delivery| delivery.sequence == sequence && delivery.device() == device.as_ref());
+            let index = index.expect("the delivery was just inserted");
+            self.settle(context, index, Ending::because(State::Dropped, Reason::BufferFull));
+        }
+    }
+
+    /// Checks the record and memory limits for a campaign delivery. The replay buffer's limits do not apply.
+    pub(crate) fn reserve_campaign_delivery(&mut self, context: &Context<'_>) -> Result<(), ExceededLimit> {
+        self.reserve_record(context)?;
+        if context.bytes_left < crate::ledger::user::state::DELIVERY_BYTES { Err(ExceededLimit::Ledger) } else { Ok(()) }
+    }
+}
+
+fn fits_bytes(bytes: u64, bytes_max: u64) -> Result<(), ExceededLimit> {
+    if bytes > bytes_max { Err(ExceededLimit::BufferBytes) } else { Ok(()) }
+}

@@ -1,0 +1,119 @@
+//! Settles a delivery.
+
+use super::context::{Context, OutcomeSubject};
+use super::state::User;
+use super::state::delivery::Delivery;
+use super::state::settled::Settled;
+use crate::ledger::model::command::By;
+use crate::ledger::model::effect::{Action, WithdrawReason};
+use crate::ledger::model::reply::State;
+use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
+
+impl User {
+    /// Settles a delivery: notifies its holders, reports the outcome and stores a record.
+    pub fn settle(&mut self, context: &mut Context<'_>, index: usize, ending: Ending) {
+        let delivery = self.replay.remove(index);
+        self.end(context, &delivery, &ending);
+        let record = delivery.to_settled(&ending, context);
+        if delivery.is_test {
+            return self.remember_test(&delivery, record);
+        }
+        let record = if delivery.is_on_demand() { self.rank_against_earlier(context, record) } else { record };
+        self.remember(&record, context);
+        self.remember_answers(context, &record, delivery.data(), delivery.data_revision());
+    }
+
+    /// Notifies the holders and reports the outcome of a delivery that is not in the replay buffer. Stores no record.
+    pub fn end(&mut self, context: &mut Context<'_>, delivery: &Delivery, ending: &Ending) {
+        for holder in delivery.holders() {
+            if let Some(connection) = self.devices.connection_to_notify(&holder.device, ending.by.as_ref()) {
+                let (id, window, at) = (delivery.id(), delivery.window, context.at);
+                let reason = if ending.reason == Some(Reason::Merged) { WithdrawReason::Moved } else { withdraw_reason(ending.state) };
+                context.send(connection, Action::Withdraw { id, window, reason, at });
+            }
+        }
+        context.campaigns.count(&delivery.content, |totals| totals.moved(delivery.state, ending.state));
+        if delivery.is_target_missing && ending.reason == Some(Reason::Merged) {
+            // The user continues with the other copy.
+            context.campaigns.count(&delivery.content, |totals| totals.add_missing(delivery.step, -1));
+        }
+        self.record_ending(context, delivery, ending);
+        self.keep_unfinished(context, delivery, ending);
+        // The user may receive the campaign again in its next window.
+        if delivery.is_of_campaign() {
+            self.evaluated_change.invalidate();
+        }
+        let device = ending.by.as_ref().map(|by| &by.device);
+        // An erased user's answers must not reach the outcome log.
+        let data = delivery.data().filter(|_| ending.reason != Some(Reason::UserForgotten)).cloned();
+        let about = OutcomeSubject { reason: ending.reason, data, ..OutcomeSubject::delivery(delivery, device) };
+        if mutant!(OutcomeTwice) {
+            context.report(
+                settling_outcome(ending.state),
+                OutcomeSubject { reason: ending.reason, ..OutcomeSubject::delivery(delivery, device) },
+            );
+        }
+        if !(mutant!(ExpiryNotReported) && ending.state == State::Expired) {
+            context.report(settling_outcome(ending.state), about);
+        }
+    }
+
+    /// Stores the record of a settled delivery.
+    pub fn remember(&mut self, record: &Settled, context: &Context<'_>) {
+        self.settled.insert(record, context.settings.window_carry);
+        self.schedule_repeat(record, context.at);
+    }
+
+    pub(crate) fn remove_record(&mut self, context: &Context<'_>, record: &Settled) {
+        let carry = context.settings.window_carry;
+        let others: Vec<Settled> = self.settled.of(&record.id).filter(|other| other != record).collect();
+        self.settled.forget_all_of(&record.id, carry);
+        others.iter().for_each(|other| self.settled.insert(other, carry));
+    }
+}
+
+/// Returns the reason sent to a holder when a delivery reaches `state` without that holder's ack.
+pub(crate) fn withdraw_reason(state: State) -> WithdrawReason {
+    match state {
+        State::Completed | State::Dismissed => WithdrawReason::DoneElsewhere,
+        State::Withdrawn => WithdrawReason::Withdrawn,
+        State::Expired | State::Dropped => WithdrawReason::Expired,
+        State::Queued | State::Offered | State::Shown | State::InProgress => WithdrawReason::Moved,
+    }
+}
+
+fn settling_outcome(state: State) -> OutcomeKind {
+    match state {
+        State::Completed => OutcomeKind::Completed,
+        State::Dismissed => OutcomeKind::Dismissed,
+        State::Expired => OutcomeKind::Expired,
+        State::Withdrawn => OutcomeKind::Withdrawn,
+        State::Dropped => OutcomeKind::Dropped,
+        State::Queued | State::Offered | State::Shown | State::InProgress => unreachable!("an ending always has a settled state"),
+    }
+}
+
+/// How a delivery ends.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Ending {
+    /// A settled state.
+    pub state: State,
+    /// `None` if the user completed or dismissed it.
+    pub reason: Option<Reason>,
+    /// The sender of the ack or dismiss that settled it.
+    pub by: Option<By>,
+    /// Whether that message has data that the response lacks.
+    pub has_new_data: bool,
+    /// Whether a merge discards it in favour of a response that counts.
+    pub is_duplicate: bool,
+}
+
+impl Ending {
+    pub fn by_user(state: State, by: &By) -> Ending {
+        Ending { state, reason: None, by: Some(by.clone()), has_new_data: false, is_duplicate: false }
+    }
+
+    pub fn because(state: State, reason: Reason) -> Ending {
+        Ending { state, reason: Some(reason), by: None, has_new_data: false, is_duplicate: false }
+    }
+}

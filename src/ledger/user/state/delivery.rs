@@ -1,0 +1,539 @@
+//! An unsettled delivery with its state, progress and holders.
+
+use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::request::{Origin, Request};
+use super::settled::{CampaignDelivery, REVISED, Settled, Times};
+use crate::ledger::campaign::experiment::Arm;
+use crate::ledger::model::command::Key;
+use crate::ledger::model::content::Content;
+use crate::ledger::model::effect::{Offer, PersonalValues, Resume};
+use crate::ledger::model::engagement::{Payload, Scope, SettleOn, Targets};
+use crate::ledger::model::extensible::impl_extensible;
+use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
+use crate::ledger::model::reply::State;
+use crate::ledger::model::time::{LedgerTime, Millis, NEVER};
+use crate::ledger::model::version::Version;
+use crate::ledger::outcomes::outcome::Reason;
+use crate::ledger::user::answers::DataSource;
+use crate::ledger::user::context::Context;
+use crate::ledger::user::settle::Ending;
+
+/// An unsettled delivery. The struct is kept small because many deliveries wait for offline users.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
+pub(crate) struct Delivery {
+    /// The position in the user's publish order.
+    pub sequence: u64,
+    pub content: Content,
+    pub window: WindowId,
+    pub published_at: LedgerTime,
+    /// When its window closes.
+    pub closes_at: LedgerTime,
+    /// `closes_at`, or earlier if the engagement has a `ttl`.
+    pub expires_at: LedgerTime,
+    /// The earliest time of the next offer, set by `not_before` or a snooze.
+    pub waits_until: LedgerTime,
+    /// Invariant: not settled.
+    pub state: State,
+    /// The highest confirmed step. Invariant: never decreases and never exceeds the engagement's steps.
+    pub step: u8,
+    /// The number of offers so far.
+    pub offers: u32,
+    /// `None` while all of its fields are empty.
+    pub links: Option<Box<DeviceLinks>>,
+    /// When to report an `unseen` outcome. 0 if none was requested or it was already reported.
+    #[serde(default)]
+    pub unseen_at: LedgerTime,
+    /// Whether the user snoozed it. A snooze proves that it was seen, even if no device acked it as shown.
+    #[serde(default)]
+    pub was_snoozed: bool,
+    /// A one-byte hash of the device that acked the latest step, or 0 if none. One byte fits in the struct's padding,
+    /// at the cost of confusing two devices 1 time in 255.
+    #[serde(default)]
+    pub advanced_by: u8,
+    /// The number of corrected answers that were reported as outcomes.
+    #[serde(default)]
+    pub corrections: u8,
+    /// Whether this is a test of a campaign. See `targeting::test_delivery`.
+    #[serde(default)]
+    pub is_test: bool,
+    /// The revision that was last sent to a holder, or 0 if that is the current one. 32 bits fit in the struct's padding.
+    #[serde(default)]
+    pub outdated_revision: u32,
+    /// `None` without data, or if the data was stored before rule version 8.
+    #[serde(default)]
+    pub source: Option<Box<DataSource>>,
+    /// Whether the campaign's totals count the current step's target as missing. It fits in the struct's padding.
+    #[serde(default)]
+    pub is_target_missing: bool,
+    /// The campaign's variant. It fits in the struct's padding.
+    #[serde(default)]
+    pub arm: Option<Arm>,
+    /// Whether a request is in force. A snooze ends it. It fits in the struct's padding.
+    #[serde(default)]
+    pub is_requested: bool,
+    #[serde(default)]
+    pub origin: Origin,
+    /// Set together with `is_requested`, from rule version 10.
+    #[serde(default)]
+    pub request: Option<Box<Request>>,
+}
+impl_extensible!(
+    Delivery,
+    released: 11,
+    first: u64,
+    as_released: |delivery| delivery.unseen_at == LedgerTime(0) && delivery.fits_12_fields(),
+    until 12: Delivery::fits_12_fields,
+    until 14: Delivery::fits_14_fields,
+    until 16: Delivery::fits_16_fields,
+    until 20: |delivery| !delivery.is_exempt(),
+    until 21: Delivery::fits_21_fields
+);
+
+/// The parts of a delivery that are needed only once a device is involved.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct DeviceLinks {
+    /// Set for a delivery of [`Scope::Device`].
+    device: Option<DeviceId>,
+    /// The most recently confirmed data.
+    data: Option<Payload>,
+    /// Invariant: each holder is among the user's devices, and there is at most one with [`Targets::Active`].
+    holders: Vec<Holder>,
+    /// Former holders that were sent a withdraw and have not reattached since. While such a device is on a lease, the
+    /// withdraw may have been lost, so no other device is offered the delivery (G5).
+    ///
+    /// Invariant: each is among the user's devices and is not a holder. Empty except with [`Targets::Active`].
+    former: Vec<DeviceId>,
+}
+
+impl DeviceLinks {
+    /// Creates the links for a device-scoped delivery.
+    pub fn of(device: &DeviceId) -> DeviceLinks {
+        DeviceLinks { device: Some(device.clone()), ..DeviceLinks::default() }
+    }
+}
+
+/// A device that has a delivery on screen, or has deferred it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
+pub(crate) struct Holder {
+    pub device: DeviceId,
+    /// The number of the offer that the device received, or 0 if it reported the delivery as open without one.
+    pub offer: u32,
+    /// Set while the device does not show the delivery.
+    #[serde(default)]
+    pub deferral: Option<Deferral>,
+}
+impl_extensible!(Holder, released: 2, first: &'de str, as_released: |holder| holder.deferral.is_none());
+
+impl Holder {
+    /// Returns the number of the request to resume that waits for a grant.
+    pub fn pending_request(&self) -> Option<u32> {
+        if let Some(Deferral::Ready(request)) = self.deferral { Some(request) } else { None }
+    }
+}
+
+/// Why a holder does not show a delivery.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Deferral {
+    /// The delivery waits for its page or for the app.
+    Waiting,
+    /// The device asked to resume, in the request with this number, and waits for a grant.
+    Ready(u32),
+}
+
+impl Delivery {
+    fn fits_12_fields(&self) -> bool {
+        !self.was_snoozed && self.advanced_by == 0 && self.fits_14_fields()
+    }
+
+    fn fits_14_fields(&self) -> bool {
+        self.corrections == 0 && !self.is_test && self.fits_16_fields()
+    }
+
+    /// Returns whether rule version 7 can decode the delivery's own fields.
+    pub fn fits_16_fields(&self) -> bool {
+        self.outdated_revision == 0 && self.source.is_none() && !self.is_target_missing && self.arm.is_none() && !self.is_exempt()
+    }
+
+    /// Returns whether rule version 9 can decode the delivery's own fields.
+    pub fn fits_21_fields(&self) -> bool {
+        !self.is_on_demand() && self.request.is_none()
+    }
+
+    /// Returns the revision that was last sent to a holder.
+    pub fn sent_revision(&self) -> u64 {
+        if self.outdated_revision > 0 { u64::from(self.outdated_revision) } else { self.content.revision() }
+    }
+
+    /// Applies an edit, which no holder has been sent yet.
+    pub fn replace_content(&mut self, content: Content, version: Version) {
+        if version.keeps_offline_answers() && self.state > State::Queued && content.revision() != self.content.revision() {
+            // A campaign's revision always fits.
+            self.outdated_revision = u32::try_from(self.sent_revision()).unwrap_or(0);
+        }
+        self.content = content;
+    }
+
+    /// Records that a holder was sent the current content.
+    pub fn mark_content_sent(&mut self) {
+        self.outdated_revision = 0;
+    }
+
+    pub fn id(&self) -> EngagementId {
+        self.content.id()
+    }
+
+    /// Returns whether this is a real delivery of the engagement. A test is found only by its key.
+    pub fn is_of(&self, id: &EngagementId) -> bool {
+        !self.is_test && self.content.is_of(id)
+    }
+
+    /// Returns the device of a device-scoped delivery.
+    pub fn device(&self) -> Option<&DeviceId> {
+        self.links.as_ref()?.device.as_ref()
+    }
+
+    /// Returns the most recently confirmed data.
+    pub fn data(&self) -> Option<&Payload> {
+        self.links.as_ref()?.data.as_ref()
+    }
+
+    pub fn holders(&self) -> &[Holder] {
+        self.links.as_ref().map_or(&[], |links| &links.holders)
+    }
+
+    /// Returns the former holders, which may still show the delivery.
+    pub fn former(&self) -> &[DeviceId] {
+        self.links.as_ref().map_or(&[], |links| &links.former)
+    }
+
+    /// Returns the size that counts toward the replay buffer's limit.
+    ///
+    /// This is 0 for device-scoped and campaign deliveries, whose payload is stored once by the spread or the campaign.
+    /// Ack data has its own limit and is not counted.
+    pub fn bytes(&self) -> u64 {
+        if self.device().is_some() || self.is_of_campaign() { 0 } else { buffered_bytes(&self.content) }
+    }
+
+    /// Returns whether the delivery may be dropped to make room in the replay buffer.
+    pub fn is_droppable(&self) -> bool {
+        self.holders().is_empty() && !self.is_of_campaign()
+    }
+
+    /// Returns whether the delivery belongs to a campaign. Such deliveries do not count toward the buffer limits.
+    pub fn is_of_campaign(&self) -> bool {
+        self.content.campaign().is_some()
+    }
+
+    pub fn is_held_by(&self, device: &DeviceId) -> bool {
+        self.holders().iter().any(|holder| holder.device == *device)
+    }
+
+    /// Returns whether any holder has not deferred the delivery.
+    pub fn may_be_on_screen(&self) -> bool {
+        self.holders().iter().any(|holder| holder.deferral.is_none())
+    }
+
+    /// Returns whether any holder waits for a grant.
+    pub fn has_pending_request(&self) -> bool {
+        self.holders().iter().any(|holder| holder.pending_request().is_some())
+    }
+
+    /// Returns whether the delivery needs an offer or a grant to appear, so that its group can hold it back.
+    pub fn needs_turn(&self) -> bool {
+        self.holders().is_empty() || self.has_pending_request() && !self.may_be_on_screen()
+    }
+
+    /// Sets or clears the device's deferral. Has no effect unless the device is a holder.
+    pub fn set_deferral(&mut self, device: &DeviceId, deferral: Option<Deferral>) {
+        let mut holders = self.links.iter_mut().flat_map(|links| links.holders.iter_mut());
+        if let Some(holder) = holders.find(|holder| holder.device == *device) {
+            holder.deferral = deferral;
+        }
+    }
+
+    /// Returns whether `key`, sent by `device`, refers to this delivery.
+    pub fn is_key(&self, key: &Key, device: &DeviceId) -> bool {
+        self.window == key.window
+            && self.content.is_of(&key.id)
+            && self.device().is_none_or(|own| own == device || mutant!(AckForAnotherDevice))
+    }
+
+    /// Returns whether the delivery is limited to one holder at a time.
+    pub fn is_single_holder(&self) -> bool {
+        self.content.scope() == Scope::User && self.content.targets() == Targets::Active
+    }
+
+    /// Returns whether the delivery can take another holder.
+    pub fn may_be_offered(&self) -> bool {
+        self.holders().is_empty() || !self.is_single_holder()
+    }
+
+    /// Returns whether the window has closed. The delivery is then no longer offered, but may still be on screen.
+    pub fn is_overdue(&self, at: LedgerTime) -> bool {
+        self.closes_at <= at
+    }
+
+    /// Returns the latest time until which the delivery may stay on screen.
+    pub fn latest_end(&self, carry: Millis) -> LedgerTime {
+        let lifetime = self.closes_at.since(self.published_at);
+        self.closes_at.plus(lifetime.min(carry))
+    }
+
+    /// Returns when the `ttl` expires, even if that is after the window closes. `None` before rule version 3.
+    pub fn ttl_ends_at(&self, version: Version) -> Option<LedgerTime> {
+        let ttl = self.content.ttl().filter(|_| version.ttl_ends_shown_delivery() && !mutant!(TtlSparesTheScreen))?;
+        Some(self.published_at.plus(ttl))
+    }
+
+    pub fn is_waiting(&self, at: LedgerTime) -> bool {
+        self.waits_until > at
+    }
+
+    /// Returns whether the user has seen the delivery.
+    pub fn is_seen(&self) -> bool {
+        self.state >= State::Shown || self.was_snoozed
+    }
+
+    /// Records the device that acked the latest step.
+    pub fn set_advanced_by(&mut self, device: &DeviceId) {
+        self.advanced_by = device_hash(device);
+    }
+
+    /// Returns whether a device other than `device` acked the latest step.
+    pub fn is_advanced_by_another(&self, device: &DeviceId) -> bool {
+        self.advanced_by != 0 && self.advanced_by != device_hash(device)
+    }
+
+    /// Returns a value that orders deliveries by progress.
+    pub fn progress(&self, counts_data: bool) -> (u8, bool, State) {
+        (self.step, counts_data && self.data().is_some(), self.state)
+    }
+
+    /// Inherits the wait of the other copy in a merge, which is snoozed or may still be on screen. Has no effect if
+    /// this copy has a holder.
+    pub fn inherit_wait(&mut self, other: &Delivery) {
+        if self.holders().is_empty() && other.offers > 0 {
+            self.waits_until = self.waits_until.max(other.waits_until);
+            self.was_snoozed |= other.was_snoozed;
+        }
+    }
+
+    /// Takes over the progress of the other copy in a merge.
+    pub fn resume_from(&mut self, other: &Delivery) {
+        (self.step, self.state, self.offers) = (other.step, other.state, self.offers.max(other.offers));
+        self.was_snoozed |= other.was_snoozed;
+        self.advanced_by = other.advanced_by;
+        if let Some(data) = other.data() {
+            self.set_data(data);
+            self.source.clone_from(&other.source);
+        }
+    }
+
+    /// Recomputes `unseen_at` after an edit. `before` is the previous `unseen_after`.
+    pub fn reschedule_unseen(&mut self, before: Option<Millis>, at: LedgerTime) {
+        self.unseen_at = match (before, self.content.unseen_after()) {
+            (before, now) if before == now => self.unseen_at,
+            (_, None) => LedgerTime(0),
+            (None, Some(span)) if !self.is_seen() => at.max(self.waits_until).plus(span),
+            (Some(before), Some(span)) if self.unseen_at > LedgerTime(0) && self.unseen_at < NEVER => {
+                self.unseen_at.before(before).plus(span)
+            }
+            _ => self.unseen_at,
+        };
+    }
+
+    /// Returns whether another offer would exceed `max_offers`.
+    pub fn has_reached_max_offers(&self) -> bool {
+        let max = self.content.max_offers();
+        max > 0 && self.offers >= max && !self.is_exempt()
+    }
+
+    /// Records an offer to a device.
+    pub fn offer_to(&mut self, device: &DeviceId) {
+        self.offers = self.offers.saturating_add(1);
+        self.state = self.state.max(State::Offered);
+        self.hold(device, self.offers);
+        self.mark_content_sent();
+        self.serve_request(device);
+    }
+
+    /// Makes the device a holder.
+    pub fn hold(&mut self, device: &DeviceId, offer: u32) {
+        let links = self.links.get_or_insert_default();
+        links.former.retain(|former| former != device);
+        // Most deliveries have one holder, so do not allocate spare capacity.
+        links.holders.reserve_exact(1);
+        links.holders.push(Holder { device: device.clone(), offer, deferral: None });
+    }
+
+    /// Removes the device from the holders.
+    pub fn release(&mut self, device: &DeviceId) {
+        self.update_links(|links| links.holders.retain(|holder| holder.device != *device));
+    }
+
+    /// Makes the device a former holder. The withdraw that it is sent may be lost.
+    pub fn demote_holder(&mut self, device: &DeviceId) {
+        self.release(device);
+        if self.is_single_holder() && !self.former().contains(device) {
+            self.links.get_or_insert_default().former.push(device.clone());
+        }
+    }
+
+    /// Returns a copy without holders that is not offered before `at`.
+    pub fn without_holders(&self, at: LedgerTime) -> Delivery {
+        // The target's shard may run older rules, which cannot decode `corrections`.
+        let mut delivery = Delivery { waits_until: self.waits_until.max(at), corrections: 0, ..self.clone() };
+        delivery.update_links(|links| (links.holders, links.former) = (Vec::new(), Vec::new()));
+        delivery
+    }
+
+    /// Removes the device from the former holders, after it has reattached or left.
+    pub fn clear(&mut self, device: &DeviceId) {
+        self.update_links(|links| links.former.retain(|former| former != device));
+    }
+
+    /// Changes the device links, if any, and frees them if they become empty.
+    fn update_links(&mut self, change: impl FnOnce(&mut DeviceLinks)) {
+        let Some(links) = &mut self.links else { return };
+        change(links);
+        if **links == DeviceLinks::default() {
+            self.links = None;
+        }
+    }
+
+    /// Undoes an offer that never reached its connection. Requires a single holder, whose offer must be the latest.
+    pub fn undo_offer(&mut self, device: &DeviceId) {
+        debug_assert!(self.is_single_holder(), "an offer can be undone only with a single holder");
+        let was_offered = self.holders().iter().any(|holder| holder.device == *device && holder.offer > 0);
+        self.offers -= u32::from(was_offered);
+        self.release(device);
+    }
+
+    /// Builds the message for the offer with this number.
+    pub fn offer_message(&self, offer: u32, values: Option<PersonalValues>, context: &Context<'_>) -> Offer {
+        let at = context.at;
+        let has_cap = context.campaigns.cap_of(&self.content, context.settings.version).is_some() && !self.is_exempt();
+        let resume =
+            if has_cap || self.content.group_bytes().is_some() && !self.is_exempt() { Resume::AfterGrant } else { Resume::Immediately };
+        Offer {
+            id: self.id(),
+            window: self.window,
+            scope: self.content.scope(),
+            offer,
+            step: u32::from(self.step) + 1,
+            steps: self.content.steps(),
+            settle_on: self.content.settle_on(),
+            data: self.data().cloned(),
+            payload: self.content.payload(),
+            priority: self.content.priority(),
+            expires_in: self.expires_at.since(at),
+            at,
+            revision: self.content.revision(),
+            resume: context.settings.version.defers_deliveries().then_some(resume),
+            variant: self.arm.and_then(|_| context.campaigns.variant_id(&self.id(), self.arm)),
+            values,
+            ends_in: context.campaigns.message_ends_at(&self.content, context.settings.version).map(|ends_at| ends_at.since(at)),
+            is_test: self.is_test && context.settings.version.marks_tests(),
+            is_requested: self.is_requested,
+            is_capped: has_cap && !self.is_seen() && context.settings.version >= Version::OFFER_ROUNDS,
+            round: context.campaigns.round_for_visitors(&self.content).filter(|_| context.settings.version >= Version::OFFER_ROUNDS),
+        }
+    }
+
+    /// Applies an ack's step and returns the resulting state. `step` must not be lower than the confirmed step. If the
+    /// returned state is settled, the caller must settle the delivery.
+    pub fn advance_to(&mut self, step: u8) -> State {
+        debug_assert!(mutant!(StepFalls) || step >= self.step && step <= self.content.steps(), "the caller validates the step");
+        self.step = step;
+        let reached = if step == self.content.steps() || self.content.settle_on() == SettleOn::Shown {
+            State::Completed
+        } else if step > 0 {
+            State::InProgress
+        } else {
+            State::Shown
+        };
+        if !reached.is_settled() {
+            self.state = self.state.max(reached);
+        }
+        reached.max(self.state)
+    }
+
+    /// Replaces the user's answers.
+    pub fn set_data(&mut self, data: &Payload) {
+        self.links.get_or_insert_default().data = Some(data.clone());
+    }
+
+    pub fn clear_data(&mut self) {
+        self.source = None;
+        self.links.iter_mut().for_each(|links| links.data = None);
+    }
+
+    pub fn expiry_reason(&self) -> Reason {
+        if self.expires_at < self.closes_at { Reason::Ttl } else { Reason::WindowClosed }
+    }
+
+    /// Returns the delivery's settled record.
+    pub fn to_settled(&self, ending: &Ending, context: &Context<'_>) -> Settled {
+        let is_seen = self.is_seen() || ending.state == State::Completed || ending.state == State::Dismissed;
+        let tracks_deliveries = context.settings.version.tracks_campaign_deliveries();
+        let has_revisions = tracks_deliveries && self.content.revision() > 0;
+        let is_missed = ending.reason == Some(Reason::WindowClosed) && !is_seen;
+        let counts = if context.settings.version.carries_unseen_deliveries() { !is_missed } else { is_seen };
+        let may_be_carried = !self.content.has_own_window() && counts;
+        let campaign_number = self.content.campaign().filter(|_| tracks_deliveries);
+        let ends_with_campaign = ending.state == State::Expired
+            && self.expires_at == self.closes_at
+            && self.closes_at <= context.at
+            && context.campaigns.ends_at(&self.content) == Some(self.closes_at);
+        let ends_with_trigger = ending.state == State::Expired && context.campaigns.has_trigger(&self.content);
+        let campaign_delivery = campaign_number.map(|campaign_number| CampaignDelivery {
+            campaign_number,
+            round: context.campaigns.round_of(&self.content),
+            was_offered: self.state > State::Queued,
+            was_seen: is_seen,
+            is_cut_off: (ends_with_campaign || ends_with_trigger) && !self.is_exempt(),
+        });
+        let closes_at = match campaign_delivery.and(self.content.window()) {
+            _ if self.content.is_forever() => LedgerTime(u64::MAX),
+            Some(window) if context.settings.version.repeats_from_answer(ending.state) => context.at.plus(window),
+            Some(window) if self.was_snoozed && context.settings.version.snooze_delays_next_round() => {
+                self.published_at.plus(window).max(self.waits_until)
+            }
+            // A campaign is delivered once per window, so the record spans the whole window even if the campaign ends
+            // first.
+            Some(window) => self.published_at.plus(window),
+            None => self.closes_at,
+        };
+        let needs_data = !self.is_test && (ending.state != State::Completed || self.data().is_some());
+        Settled {
+            id: self.id(),
+            window: self.window,
+            device: self.device().or(ending.by.as_ref().map(|by| &by.device)).cloned(),
+            sequence: self.sequence,
+            fingerprint: if has_revisions { REVISED } else { self.content.fingerprint() },
+            times: Times { settled_at: context.at, closes_at, may_be_carried },
+            scope: self.content.scope(),
+            state: ending.state,
+            reason: ending.reason,
+            step: self.step,
+            steps: self.content.steps(),
+            is_of_campaign: self.is_of_campaign(),
+            campaign_delivery,
+            data: (needs_data && context.settings.version.keeps_offline_answers()).then(|| self.settled_data()),
+            arm: self.arm,
+        }
+    }
+}
+
+fn device_hash(device: &DeviceId) -> u8 {
+    (xxh3_64(device.as_str().as_bytes()) % 255) as u8 + 1
+}
+
+/// Returns the size of an engagement as counted by the replay buffer.
+pub(crate) fn buffered_bytes(content: &Content) -> u64 {
+    content.text_bytes() as u64
+}

@@ -1,0 +1,140 @@
+//! The record of a settled delivery, which blocks redelivery and confirms late acks. Records are stored in
+//! `storage::settled_records`.
+
+use serde::{Deserialize, Serialize};
+
+use crate::ledger::campaign::experiment::Arm;
+use crate::ledger::model::command::Key;
+use crate::ledger::model::engagement::Scope;
+use crate::ledger::model::extensible::impl_extensible;
+use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
+use crate::ledger::model::reply::State;
+use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::outcomes::outcome::Reason;
+use crate::ledger::user::answers::SettledData;
+use crate::ledger::user::context::Context;
+
+/// The fingerprint of an engagement that had revisions. A publish of any revision counts as a duplicate.
+pub(crate) const REVISED: u64 = 0;
+
+/// The record of a settled delivery.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
+pub(crate) struct Settled {
+    pub id: EngagementId,
+    pub window: WindowId,
+    /// With [`Scope::Device`], the device in the key. Otherwise the device whose ack settled the delivery.
+    pub device: Option<DeviceId>,
+    pub sequence: u64,
+    pub fingerprint: u64,
+    pub times: Times,
+    pub scope: Scope,
+    /// Invariant: settled.
+    pub state: State,
+    pub reason: Option<Reason>,
+    pub step: u8,
+    pub steps: u8,
+    #[serde(default)]
+    pub is_of_campaign: bool,
+    /// `None` for a direct publish, or if the delivery settled before rule version 5.
+    #[serde(default)]
+    pub campaign_delivery: Option<CampaignDelivery>,
+    /// `None` for a test, a completion without data, or if the delivery settled before rule version 8.
+    #[serde(default)]
+    pub data: Option<SettledData>,
+    /// The campaign's variant. Invariant: `None` for a direct publish.
+    #[serde(default)]
+    pub arm: Option<Arm>,
+}
+impl_extensible!(
+    Settled,
+    released: 11,
+    first: &'de str,
+    as_released: |record| !record.is_of_campaign && record.data.is_none() && record.arm.is_none(),
+    until 12: |record| record.campaign_delivery.is_none() && record.data.is_none() && record.arm.is_none(),
+    until 13: |record| record.data.is_none() && record.arm.is_none()
+);
+
+/// The details of one settled delivery of a campaign to one user.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct CampaignDelivery {
+    pub campaign_number: u64,
+    /// The campaign's round when the delivery settled.
+    pub round: u32,
+    pub was_offered: bool,
+    pub was_seen: bool,
+    /// Whether the delivery expired because the campaign ended, or expired in a campaign with a trigger. If it was not
+    /// seen, the user can receive the campaign again.
+    pub is_cut_off: bool,
+}
+
+/// The times that determine how long a record blocks redelivery and is retained.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Times {
+    pub settled_at: LedgerTime,
+    /// When its window closes, or closed.
+    pub closes_at: LedgerTime,
+    /// Whether the record may also block the next window. This requires that the delivery used the session window and
+    /// was seen. Under rule version 1, ending before the window closed is also enough.
+    pub may_be_carried: bool,
+}
+
+impl Times {
+    pub fn is_in_open_window(&self, at: LedgerTime) -> bool {
+        at < self.closes_at
+    }
+
+    /// Returns whether the window has closed but the carry still applies.
+    fn is_carried(&self, at: LedgerTime, carry: Millis) -> bool {
+        !self.is_in_open_window(at)
+            && self.may_be_carried
+            && at.plus(Millis(u64::from(mutant!(CarryEndsEarly)))) < self.settled_at.plus(carry)
+    }
+
+    /// Returns whether the record blocks redelivery at `at`.
+    pub fn is_blocking(&self, at: LedgerTime, carry: Millis) -> bool {
+        self.is_in_open_window(at) || self.is_carried(at, carry)
+    }
+
+    /// Returns whether the record blocks redelivery permanently.
+    pub fn is_forever(&self) -> bool {
+        self.closes_at == LedgerTime(u64::MAX)
+    }
+
+    /// Returns when the record may be removed. Late acks are confirmed until then.
+    pub fn forget_at(&self, carry: Millis) -> LedgerTime {
+        self.closes_at.max(self.settled_at.plus(carry))
+    }
+}
+
+impl Settled {
+    /// Returns whether `key`, sent by `device`, refers to this delivery.
+    pub fn is_key(&self, key: &Key, device: &DeviceId) -> bool {
+        let is_device = self.scope == Scope::User || self.device.as_ref() == Some(device);
+        self.window == key.window && self.id == key.id && is_device
+    }
+
+    /// Returns whether a request or a merge has marked the record as no longer blocking. A real reset withdraws.
+    pub fn is_superseded(&self) -> bool {
+        self.reason == Some(Reason::Reset) && self.state != State::Withdrawn
+    }
+
+    /// Returns whether this device's ack or dismiss settled the delivery.
+    pub fn is_settled_by(&self, device: &DeviceId) -> bool {
+        matches!(self.state, State::Completed | State::Dismissed) && self.device.as_ref() == Some(device)
+    }
+}
+
+pub(crate) fn is_done(state: State) -> bool {
+    matches!(state, State::Completed | State::Dismissed)
+}
+
+/// Returns whether a record ends the other ID's copy: the user completed or dismissed it, or it was withdrawn.
+pub(crate) fn is_final(context: &Context<'_>, record: &Settled) -> bool {
+    let is_withdrawn = record.state == State::Withdrawn && matches!(record.reason, Some(Reason::Publisher | Reason::ResponseDeleted));
+    is_done(record.state) || is_withdrawn && context.settings.version.withdrawal_survives_merge() && !mutant!(MergeBringsBack)
+}
+
+pub(crate) fn is_blocking(context: &Context<'_>, record: &Settled) -> bool {
+    record.times.is_blocking(context.at, context.settings.window_carry) && context.campaigns.is_blocked_by(&record.id, record)
+}

@@ -1,0 +1,118 @@
+//! The commands with which a publisher ends something: withdraw, reset, sign-out and erasure.
+
+use super::context::{Context, OutcomeSubject};
+use super::settle::Ending;
+use super::state::User;
+use super::state::device::Devices;
+use super::state::profile::{Profile, SignedOut};
+use crate::ledger::merge::Merge;
+use crate::ledger::model::effect::{Action, CloseReason};
+use crate::ledger::model::ids::EngagementId;
+use crate::ledger::model::reply::{EndState, State};
+use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
+
+impl User {
+    /// Withdraws an engagement and returns its final state, or `None` if the ID is unknown.
+    pub fn withdraw(&mut self, context: &mut Context<'_>, id: &EngagementId) -> Option<EndState> {
+        let mut is_withdrawn = false;
+        if let Some(spread) = self.spreads.iter_mut().find(|spread| spread.is_of(id) && spread.ended.is_none()) {
+            spread.ended = Some((State::Withdrawn, Reason::Publisher));
+            is_withdrawn = true;
+            if !spread.has_deliveries {
+                let about = OutcomeSubject::engagement(id.clone(), Some(spread.window));
+                context.report(OutcomeKind::Withdrawn, OutcomeSubject { reason: Some(Reason::Publisher), ..about });
+            }
+        }
+        let mut step = 0;
+        while let Some(index) = self.replay.position(|delivery| delivery.is_of(id)) {
+            step = step.max(u32::from(self.replay.get(index).step));
+            self.settle(context, index, Ending::because(State::Withdrawn, Reason::Publisher));
+            is_withdrawn = true;
+        }
+        if is_withdrawn {
+            return Some(EndState { state: State::Withdrawn, reason: Some(Reason::Publisher), step });
+        }
+        if let Some((state, reason)) = self.spreads.iter().find(|spread| spread.is_of(id)).and_then(|spread| spread.ended) {
+            return Some(EndState { state, reason: Some(reason), step: 0 });
+        }
+        let record = self.settled.of(id).max_by_key(|record| (record.sequence, record.times.settled_at))?;
+        Some(EndState { state: record.state, reason: record.reason, step: u32::from(record.step) })
+    }
+
+    /// Allows an engagement to be delivered again. Withdraws open deliveries and removes the records, so that the next
+    /// publish is new and gets an unused window ID.
+    pub fn reset(&mut self, context: &mut Context<'_>, id: &EngagementId) {
+        let (mut is_reported, mut had_ended) = (false, false);
+        for spread in self.spreads.extract_if(.., |spread| spread.is_of(id)) {
+            if spread.is_waiting() {
+                let about = OutcomeSubject::engagement(id.clone(), Some(spread.window));
+                context.report(OutcomeKind::Withdrawn, OutcomeSubject { reason: Some(Reason::Reset), ..about });
+                is_reported = true;
+            } else {
+                had_ended = true;
+            }
+        }
+        while let Some(index) = self.replay.position(|delivery| delivery.is_of(id)) {
+            self.settle(context, index, Ending::because(State::Withdrawn, Reason::Reset));
+            is_reported = true;
+        }
+        had_ended |= self.settled.of(id).next().is_some();
+        if had_ended && !is_reported && context.settings.version.reset_always_reports_outcome() {
+            // Readers of the outcome feed also need to learn that the earlier delivery no longer counts.
+            context.report(
+                OutcomeKind::Withdrawn,
+                OutcomeSubject { reason: Some(Reason::Reset), ..OutcomeSubject::engagement(id.clone(), None) },
+            );
+        }
+        self.settled.forget_all_of(id, context.settings.window_carry);
+        if let Some(campaign) = context.campaigns.get(id) {
+            self.participations.update(campaign.number, |own| (own.result, own.unfinished) = (None, None));
+        }
+        self.reset_in = self.window.map(|window| window.id).unwrap_or_default();
+        // If the engagement belongs to a campaign, the user receives it again.
+        self.evaluated_change.invalidate();
+    }
+
+    /// Rejects tokens issued before `before`, in Unix seconds, and closes the connections that use them.
+    pub fn sign_out(&mut self, context: &mut Context<'_>, before: u64) {
+        let profile = self.profile.get_or_insert_default();
+        let before = profile.signed_out.map_or(before, |earlier| earlier.before.max(before));
+        profile.signed_out = Some(SignedOut { before, at: context.at });
+        let signed_out_devices: Vec<_> =
+            self.devices.iter().filter(|device| device.issued_at < before).map(|device| device.id.clone()).collect();
+        for device in signed_out_devices {
+            if let Some(connection) = self.devices.connection_of(&device) {
+                context.send(connection, Action::Close(CloseReason::SignedOut));
+            }
+            self.drop_device(&device);
+        }
+    }
+
+    /// Returns whether a token issued at this time is rejected.
+    pub fn is_signed_out(&self, issued_at: u64) -> bool {
+        self.profile.as_ref().and_then(|profile| profile.signed_out).is_some_and(|signed_out| issued_at < signed_out.before)
+    }
+
+    /// Erases the user: closes all connections and drops all deliveries and records.
+    pub fn forget(&mut self, context: &mut Context<'_>) {
+        for device in self.devices.iter().filter(|device| device.is_attached()) {
+            context.send(device.connection, Action::Close(CloseReason::Forgotten));
+        }
+        self.devices = Devices::default();
+        while !self.replay.is_empty() {
+            self.settle(context, 0, Ending::because(State::Dropped, Reason::UserForgotten));
+        }
+        for spread in self.spreads.drain(..).filter(|spread| spread.ended.is_none() && !spread.has_deliveries) {
+            let about = OutcomeSubject::engagement(spread.id(), Some(spread.window));
+            context.report(OutcomeKind::Dropped, OutcomeSubject { reason: Some(Reason::UserForgotten), ..about });
+        }
+        self.leave_lists(context);
+        self.leave_experiments(context);
+        let Profile { signed_out, mut merges, .. } = self.profile.take().map(|profile| *profile).unwrap_or_default();
+        // Keep the merged IDs until they have been erased too.
+        merges.iter_mut().for_each(Merge::forget);
+        *self = User::default();
+        // Keep the sign-out, so that erasing a user does not make old tokens valid again.
+        self.profile = Some(Box::new(Profile { signed_out, merges, ..Profile::default() }));
+    }
+}
