@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 
 use super::campaign::registry::CampaignFilter;
 use super::ledger::{Ledger, UserTotals};
-use super::merge::{Moved, Stage};
+use super::merge::{MergeItem, Stage};
 use super::model::content::RecentContents;
 use super::model::ids::UserId;
 use super::model::reply::State;
 use super::outcomes::log::OutcomeLog;
-use super::storage::due_index::Expiry;
+use super::storage::due_index::DueIndex;
 use super::storage::store::KnownUser;
 use super::user::context::Context;
 use super::user::state::User;
@@ -44,7 +44,7 @@ impl Ledger {
             expected.update_indexes(id, UserTotals::default(), UserTotals::of(&user));
             expected.index_kept_ids(id, user.kept_ids().cloned());
         }
-        expected.expiry = Expiry::default();
+        expected.expiry = DueIndex::default();
         expected.expiry.follow(Some(self.users.dues()));
         ensure(expected.counts == self.counts, || {
             format!("stored counts are {:?}, but the users add up to {:?}", self.counts, expected.counts)
@@ -67,7 +67,7 @@ impl Ledger {
     pub fn check_freed(&self) -> Result<(), InvariantViolation> {
         for stored in self.users.iter() {
             let user = stored.user(self.settings.window_carry);
-            let open = user.replay.iter().filter_map(|delivery| delivery.content.campaign());
+            let open = user.buffer.iter().filter_map(|delivery| delivery.content.campaign());
             let records = user.settled.iter().filter_map(|record| Some(record.campaign_delivery?.campaign_number));
             let participations = user.participations.iter().filter(|own| own.has_leftovers(&self.campaigns)).map(|own| own.campaign_number);
             let listings = user.profile.iter().flat_map(|profile| &profile.listed).map(|listing| listing.campaign_number);
@@ -86,12 +86,12 @@ impl Ledger {
             let number = view.campaign.number;
             let profiles = || self.users.iter_hot().filter_map(|(_, user)| user.profile.as_ref());
             let moving = || self.users.iter_hot().flat_map(|(id, user)| self.untransferred_items(id, user));
-            let moving_copies = || moving().filter_map(|item| if let Moved::Delivery(delivery) = item { Some(delivery) } else { None });
+            let moving_copies = || moving().filter_map(|item| if let MergeItem::Delivery(delivery) = item { Some(delivery) } else { None });
             let copies = || {
-                let all = self.users.iter_hot().flat_map(|(_, user)| user.replay.iter()).chain(moving_copies());
+                let all = self.users.iter_hot().flat_map(|(_, user)| user.buffer.iter()).chain(moving_copies());
                 all.filter(|copy| copy.content.campaign() == Some(number))
             };
-            let moving_listings = moving().filter_map(|item| if let Moved::Listing(listing) = item { Some(listing) } else { None });
+            let moving_listings = moving().filter_map(|item| if let MergeItem::Listing(listing) = item { Some(listing) } else { None });
             let listings = profiles().flat_map(|profile| &profile.listed).chain(moving_listings);
             let named = listings.filter(|listing| listing.campaign_number == number && listing.is_waiting).count();
             let waiting = (copies().filter(|copy| copy.state == State::Queued).count() + named) as i64;
@@ -110,7 +110,7 @@ impl Ledger {
     }
 
     /// Returns the items of a merge source that the target has not received yet.
-    fn untransferred_items<'a>(&self, id: &UserId, user: &'a User) -> impl Iterator<Item = &'a Moved> + use<'a> {
+    fn untransferred_items<'a>(&self, id: &UserId, user: &'a User) -> impl Iterator<Item = &'a MergeItem> + use<'a> {
         let merged = user.profile.as_ref().and_then(|profile| profile.merged.as_ref());
         let target = merged.and_then(|merged| self.users.hot(&merged.into));
         let stage = target.and_then(|target| target.open_merges().find(|(from, _)| *from == id)).map(|(_, stage)| stage);
@@ -127,7 +127,7 @@ impl Ledger {
         let records: Vec<Settled> = user.settled.iter().collect();
         self.check_windows(user, &records)?;
         self.check_bounds(user)?;
-        for delivery in user.replay.iter() {
+        for delivery in user.buffer.iter() {
             self.check_delivery(user, delivery)
                 .map_err(|InvariantViolation(what)| InvariantViolation(format!("delivery {}: {what}", delivery.id())))?;
         }
@@ -140,20 +140,20 @@ impl Ledger {
         // From rule version 2, a delivery's lifetime starts at its publish and is independent of the session window.
         let shares_window =
             |delivery: &&Delivery| self.settings.version.delivery_shares_session_window() && !delivery.content.has_own_window();
-        for delivery in user.replay.iter().filter(shares_window) {
+        for delivery in user.buffer.iter().filter(shares_window) {
             ensure(Some(delivery.window) == open, || format!("{} is unsettled in a window that is not open", delivery.id()))?;
         }
         let attached = user.devices.attached_count();
         ensure(attached == 0 || open.is_some(), || "a device is attached and no window is open".to_string())?;
-        let windows = user.replay.iter().map(|delivery| delivery.window).chain(records.iter().map(|record| record.window));
+        let windows = user.buffer.iter().map(|delivery| delivery.window).chain(records.iter().map(|record| record.window));
         ensure(windows.chain(open).all(|window| window <= self.last_window), || {
             "a window ID is higher than the last one issued".to_string()
         })
     }
 
     fn check_bounds(&self, user: &User) -> Result<(), InvariantViolation> {
-        let bytes: u64 = user.replay.iter().map(Delivery::bytes).sum();
-        ensure(bytes == user.replay.bytes(), || format!("the buffer counts {} bytes and has {bytes}", user.replay.bytes()))?;
+        let bytes: u64 = user.buffer.iter().map(Delivery::bytes).sum();
+        ensure(bytes == user.buffer.bytes(), || format!("the buffer counts {} bytes and has {bytes}", user.buffer.bytes()))?;
         let settings = &self.settings;
         let limits = user.buffer_limits(settings);
         ensure(user.buffered_count() <= limits.deliveries_max, || "the buffer exceeds its delivery limit".to_string())?;
@@ -161,7 +161,7 @@ impl Ledger {
         let records = user.records_count(settings.version);
         ensure(records <= settings.records_max as usize, || format!("{records} stored deliveries exceed the record limit"))?;
         ensure(user.devices.len() <= 2 * settings.devices_max as usize, || "there are too many devices".to_string())?;
-        let priorities: Vec<_> = user.replay.iter().map(|delivery| (-i16::from(delivery.content.priority()), delivery.sequence)).collect();
+        let priorities: Vec<_> = user.buffer.iter().map(|delivery| (-i16::from(delivery.content.priority()), delivery.sequence)).collect();
         ensure(priorities.is_sorted(), || "the buffer is out of order".to_string())
     }
 
@@ -197,7 +197,7 @@ impl Ledger {
         };
         ensure(max == 0 || offers <= max || is_edited, || "it was offered too often".to_string())?;
         let duplicates = user
-            .replay
+            .buffer
             .iter()
             .filter(|other| (other.id(), other.device(), other.is_test) == (delivery.id(), delivery.device(), delivery.is_test));
         ensure(duplicates.count() == 1, || "its engagement is buffered twice".to_string())
@@ -216,7 +216,7 @@ impl Ledger {
                     delivery.window > record.window || delivery.is_on_demand() || !self.campaigns.is_blocked_by(&record.id, record);
                 record.is_of_campaign && delivery.is_of_campaign() && is_later
             };
-            let mut open = user.replay.of(&record.id).filter(|delivery| !is_next_round(delivery));
+            let mut open = user.buffer.of(&record.id).filter(|delivery| !is_next_round(delivery));
             let again = open.any(|delivery| blocks(delivery) || delivery.device().is_none() && record.device.is_none());
             ensure(!(again && record.times.is_blocking(self.now, carry)), || format!("{} is settled but buffered again", record.id))?;
         }
@@ -252,7 +252,7 @@ impl Ledger {
             bytes_left: 0,
         };
         let candidates = user.candidates();
-        for delivery in user.replay.iter() {
+        for delivery in user.buffer.iter() {
             let found = user.find_candidate(&candidates, delivery, &context);
             ensure(found.is_none_or(|found| delivery.for_device(&candidates[found].device).has_reached_max_offers()), || {
                 format!("{} is not offered although a device has capacity", delivery.id())

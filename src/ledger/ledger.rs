@@ -20,7 +20,7 @@ use super::model::time::LedgerTime;
 use super::model::view::Counts;
 use super::outcomes::log::{OutcomeLog, Spillable};
 use super::responses::{ResponseChange, StorageEffects};
-use super::storage::due_index::Expiry;
+use super::storage::due_index::DueIndex;
 use super::storage::notes::Notes;
 use super::storage::sign_outs::ErasedSignOuts;
 use super::storage::store::Store;
@@ -49,7 +49,7 @@ pub struct Ledger {
     /// Derived cache that deduplicates engagement contents.
     pub(super) recent: RecentContents,
     /// Derived index of each user's next due time.
-    pub(super) expiry: Expiry,
+    pub(super) expiry: DueIndex,
     /// Derived index of the users with devices, keyed by the campaign change count at their last visit. It lets a
     /// takeover skip offline users, and lets the sweep visit connected users first.
     pub(super) connected: BTreeSet<(u64, UserId)>,
@@ -169,7 +169,7 @@ impl Ledger {
         user.apply_campaign_changes(&mut context);
         user.pass_time(&mut context);
         let result = change(user, &mut context);
-        user.fill(&mut context);
+        user.make_offers(&mut context);
         user.update_unseen_timers(&context);
         user.drop_unused_state(self.settings.version);
         user.mark_visited(&context);

@@ -98,7 +98,7 @@ impl User {
     fn has_leftovers(&self, campaigns: &Campaigns, version: Version) -> bool {
         let mut counts = self.targeting().into_iter().flat_map(|targeting| &targeting.progress);
         let mut listings = self.profile.iter().flat_map(|profile| &profile.listed);
-        let mut open = self.replay.iter().filter_map(|delivery| delivery.content.campaign());
+        let mut open = self.buffer.iter().filter_map(|delivery| delivery.content.campaign());
         counts.any(|progress| campaigns.is_gone(&progress.campaign, progress.campaign_number))
             || listings.any(|listing| campaigns.is_gone(&listing.id, listing.campaign_number))
             || self.participations.iter().any(|own| own.has_leftovers(campaigns))

@@ -25,15 +25,15 @@ impl Ledger {
         if campaigns.is_empty() {
             return;
         }
-        let is_answering = |user: &User| user.replay.iter().any(Delivery::has_answers);
+        let is_answering = |user: &User| user.buffer.iter().any(Delivery::has_answers);
         let answering: Vec<(UserId, User)> =
             self.users.iter_hot().filter(|(_, user)| is_answering(user)).map(|(id, user)| (id.clone(), user.clone())).collect();
-        let open = answering.iter().flat_map(|(id, user)| user.replay.iter().map(|delivery| (id.clone(), delivery.window))).collect();
+        let open = answering.iter().flat_map(|(id, user)| user.buffer.iter().map(|delivery| (id.clone(), delivery.window))).collect();
         self.storage_effects.responses.push(ResponseChange::Import(Box::new(Import { outcomes: self.outcomes.clone(), campaigns, open })));
         // The outcomes of an open delivery may have been evicted, and a snooze has none.
         for (id, user) in answering {
             self.with_context(&id, &mut Vec::new(), |context| {
-                for delivery in user.replay.iter() {
+                for delivery in user.buffer.iter() {
                     if context.settings.version.import_dates_from_publish() {
                         context.at = delivery.published_at;
                     }

@@ -8,7 +8,7 @@ use crate::ledger::model::ids::UserId;
 use crate::ledger::model::limits::{HashKey, Settings};
 use crate::ledger::model::reply::Reply;
 use crate::ledger::model::time::Millis;
-use crate::ledger::storage::due_index::Expiry;
+use crate::ledger::storage::due_index::DueIndex;
 use crate::ledger::targeting::condition::Comparison;
 
 impl Ledger {
@@ -161,7 +161,7 @@ impl Ledger {
             // An overdue user stays due.
             user.due = user.due.filter(|due| *due <= now).or_else(|| user.next_due(now, settings));
         });
-        self.expiry = Expiry::default();
+        self.expiry = DueIndex::default();
         self.expiry.follow(Some(self.users.dues()));
     }
 }

@@ -53,7 +53,7 @@ impl User {
     /// Returns the other offers that count towards the cap. An offer counts before its ack, or all offers would leave
     /// at once. A lost device may still show its offer.
     pub fn pending_offers(&self, campaigns: &Campaigns, waiting: &Delivery, version: Version) -> impl Iterator<Item = &Delivery> {
-        self.replay.iter().filter(move |other| {
+        self.buffer.iter().filter(move |other| {
             let may_be_shown = other.may_be_on_screen() || !self.is_off_other_screens(other);
             let is_exempt = || other.is_exempt() && other.holders().iter().all(|holder| other.for_device(&holder.device).is_exempt());
             let is_capped = || !other.is_seen() && !is_exempt() && campaigns.cap_of(&other.content, version).is_some();

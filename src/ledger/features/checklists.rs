@@ -85,23 +85,23 @@ impl User {
     /// Stores the missing ticks of each checklist that the user has seen, and sends them to its holders. An unseen one
     /// gets them only in its offers, so that it has no response.
     pub(crate) fn tick_checklists(&mut self, context: &mut Context<'_>) {
-        for index in 0..self.replay.len() {
-            let delivery = self.replay.get(index);
+        for index in 0..self.buffer.len() {
+            let delivery = self.buffer.get(index);
             let Some(data) = delivery.is_seen().then(|| self.with_missing_ticks(context, delivery, delivery.data())).flatten() else {
                 continue;
             };
-            let delivery = self.replay.get_mut(index);
+            let delivery = self.buffer.get_mut(index);
             delivery.set_data(&data);
             let (campaign, window) = (delivery.content.campaign(), delivery.window);
             self.count_once(context, campaign, window);
-            self.record_progress(context, self.replay.get(index), Cause::User);
+            self.record_progress(context, self.buffer.get(index), Cause::User);
             self.share_ticks(context, index);
         }
     }
 
     /// Sends ticks that came from no single device to all holders. One that is offline gets them when it reconnects.
     pub(crate) fn share_ticks(&mut self, context: &mut Context<'_>, index: usize) {
-        self.replay.get_mut(index).source = None;
+        self.buffer.get_mut(index).source = None;
         self.send_progress(context, index, None);
     }
 
@@ -117,14 +117,14 @@ impl User {
 
     /// Makes a checklist that a request has opened an ordinary delivery, at its first tick or when the request lapses.
     pub(crate) fn keep_opened_checklist(&mut self, context: &Context<'_>, index: usize) {
-        let delivery = self.replay.get(index);
+        let delivery = self.buffer.get(index);
         let is_opened = delivery.is_seen() && (delivery.data().is_some() || !delivery.is_requested);
         if is_opened
             && context.keeps_ticks_of(delivery)
-            && !self.is_replay(context, delivery)
+            && !self.is_requested_again(context, delivery)
             && let Some(campaign) = context.tracked_campaign(delivery.content.campaign())
         {
-            self.replay.get_mut(index).origin = Origin::Ordinary;
+            self.buffer.get_mut(index).origin = Origin::Ordinary;
             self.update_unfinished(context, campaign, context.at, |_| ());
             self.supersede_records(context, campaign, |record| record.state != State::Completed);
         }

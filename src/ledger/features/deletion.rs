@@ -22,18 +22,18 @@ pub(crate) struct AnswerSource {
     /// Two merged IDs can each have a response with the same window.
     hash: u32,
     /// Whether a merge has moved the result away from the ID that the response is stored under.
-    pub is_moved: bool,
+    pub is_from_merged_id: bool,
 }
 
 impl AnswerSource {
     pub fn of(record: &Settled) -> Option<AnswerSource> {
-        Some(AnswerSource { window: record.window, hash: record.data?.hash, is_moved: false })
+        Some(AnswerSource { window: record.window, hash: record.data?.hash, is_from_merged_id: false })
     }
 
     fn is_deleted_by(self, deletion: &Deletion, answers: UserAnswers) -> bool {
         let is_same = match deletion.part {
-            Part::Whole => self.hash == deletion.hash || !self.is_moved && answers != UserAnswers::Changed,
-            Part::MovedByMerge | Part::LeftByMerge => self.hash == deletion.hash && self.is_moved,
+            Part::Whole => self.hash == deletion.hash || !self.is_from_merged_id && answers != UserAnswers::Changed,
+            Part::MovedByMerge | Part::LeftByMerge => self.hash == deletion.hash && self.is_from_merged_id,
         };
         is_same && self.window == deletion.key.window && !mutant!(DeletionKeepsResult) || mutant!(DeletionForgetsOthers)
     }
@@ -55,7 +55,7 @@ impl User {
     }
 
     pub(crate) fn hash_of_answers(&self, campaign: &Campaign, deletion: &Deletion) -> Option<u32> {
-        match self.replay.of(campaign.id()).find(|delivery| delivery.window == deletion.key.window) {
+        match self.buffer.of(campaign.id()).find(|delivery| delivery.window == deletion.key.window) {
             Some(open) => Some(open.settled_data().hash),
             None => self.record_of(campaign, deletion).filter(|record| !record.is_deleted())?.data.map(|data| data.hash),
         }
@@ -63,14 +63,14 @@ impl User {
 
     pub(crate) fn delete_delivery_data(&mut self, context: &mut Context<'_>, campaign: &Campaign, deletion: &Deletion) -> UserAnswers {
         let window = deletion.key.window;
-        let open = self.replay.position(|delivery| delivery.is_of(campaign.id()) && delivery.window == window);
+        let open = self.buffer.position(|delivery| delivery.is_of(campaign.id()) && delivery.window == window);
         if let Some(index) = open {
-            self.replay.get_mut(index).clear_data();
+            self.buffer.get_mut(index).clear_data();
             self.settle(context, index, Ending::because(State::Withdrawn, Reason::ResponseDeleted));
         }
         if let Some(record) = self.record_of(campaign, deletion) {
             self.remove_record(context, &record);
-            self.remember(&Settled { data: Some(SettledData::deleted(record.data)), ..record }, context);
+            self.store_record(&Settled { data: Some(SettledData::deleted(record.data)), ..record }, context);
         }
         self.remove_key_alias(campaign.id(), window);
         if open.is_some() { UserAnswers::DeletedFromOpenDelivery } else { UserAnswers::NoOpenDelivery }

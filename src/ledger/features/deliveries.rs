@@ -1,4 +1,4 @@
-//! A user's campaign deliveries, also called copies.
+//! A user's campaign deliveries.
 //!
 //! They are ordinary deliveries that are created when a campaign reaches the user, updated in place when it is edited,
 //! and withdrawn when it is withdrawn.
@@ -37,15 +37,15 @@ impl User {
             profile.listed.retain(|listing| context.campaigns.is_current(&listing.id, listing.campaign_number));
         }
         let mut index = 0;
-        while self.replay.copies_count() > 0 && index < self.replay.len() {
-            let delivery = self.replay.get(index);
+        while self.buffer.campaign_count() > 0 && index < self.buffer.len() {
+            let delivery = self.buffer.get(index);
             match context.campaigns.due_of(delivery) {
                 // The first offer raced with an edit that assumed there was none, so the user starts again.
                 Some(due) if !due.is_deliverable || delivery.state > State::Queued && !has_same_flow(&delivery.content, &due.content) => {
                     self.settle(context, index, Ending::because(State::Withdrawn, Reason::Reset));
                 }
                 Some(due) if delivery.is_of_campaign() && !is_up_to_date(delivery, &due, context.settings.window_length) => {
-                    let mut delivery = self.replay.remove(index);
+                    let mut delivery = self.buffer.remove(index);
                     let has_new_content = delivery.content.revision() != due.content.revision();
                     let unseen_after = delivery.content.unseen_after();
                     (delivery.closes_at, delivery.expires_at) = ends(&due, delivery.published_at, context.settings.window_length);
@@ -56,7 +56,7 @@ impl User {
                     if has_new_content {
                         self.send_update(context, &mut delivery);
                     }
-                    self.replay.insert(delivery);
+                    self.buffer.insert(delivery);
                     // A new priority may have reordered the buffer.
                     index = 0;
                 }
@@ -70,8 +70,8 @@ impl User {
     pub fn is_behind_campaigns(&self, campaigns: &Campaigns, settings: &Settings, at: LedgerTime) -> bool {
         let may_get_more = !self.evaluated_change.is_complete_at(campaigns.changes())
             && (self.devices.is_present() || self.has_pending_listing(campaigns, at, settings.version));
-        let has_old_request = self.replay.iter().any(|delivery| delivery.has_old_request(settings.version));
-        may_get_more || has_old_request || self.has_outdated_copies(campaigns, settings.window_length)
+        let has_old_request = self.buffer.iter().any(|delivery| delivery.has_old_request(settings.version));
+        may_get_more || has_old_request || self.has_outdated_deliveries(campaigns, settings.window_length)
     }
 
     /// Returns whether a listing needs work while the user is offline: its campaign is due for delivery, or is gone and
@@ -106,11 +106,11 @@ impl User {
     }
 
     /// Returns whether any campaign delivery differs from the current state of its campaign.
-    pub fn has_outdated_copies(&self, campaigns: &Campaigns, window_length: Millis) -> bool {
+    pub fn has_outdated_deliveries(&self, campaigns: &Campaigns, window_length: Millis) -> bool {
         let is_outdated = |delivery: &Delivery| {
             delivery.is_of_campaign() && campaigns.due_of(delivery).is_none_or(|due| !is_up_to_date(delivery, &due, window_length))
         };
-        self.replay.copies_count() > 0 && self.replay.iter().any(is_outdated)
+        self.buffer.campaign_count() > 0 && self.buffer.iter().any(is_outdated)
     }
 
     /// Returns whether the user is connected or listed, and so can receive campaigns.
@@ -133,7 +133,7 @@ impl User {
             if !self.may_receive(context.campaigns, context.at, context.settings.version, &id) {
                 continue;
             }
-            if self.replay.of(&id).next().is_some() {
+            if self.buffer.of(&id).next().is_some() {
                 self.make_ordinary(context, &id);
                 continue;
             }
@@ -159,13 +159,13 @@ impl User {
 
     /// Returns whether an open delivery, a record of this ID or the control group blocks the campaign.
     pub(crate) fn has_received(&self, campaigns: &Campaigns, at: LedgerTime, version: Version, id: &EngagementId) -> bool {
-        self.replay.of(id).next().is_some() || !self.may_receive(campaigns, at, version, id)
+        self.buffer.of(id).next().is_some() || !self.may_receive(campaigns, at, version, id)
     }
 
     /// The opposite of [`User::has_received`], except that a delivery which only a request has opened blocks nothing.
     pub(crate) fn may_receive(&self, campaigns: &Campaigns, at: LedgerTime, version: Version, id: &EngagementId) -> bool {
         let is_blocked = self.spreads.iter().any(|spread| spread.is_of(id))
-            || self.replay.of(id).any(|delivery| !delivery.is_on_demand())
+            || self.buffer.of(id).any(|delivery| !delivery.is_on_demand())
             || self.settled.of(id).any(|record| record.blocks_campaign(campaigns, at, version))
             || !self.participations.is_empty() && campaigns.get(id).is_some_and(|campaign| self.is_in_control(campaign));
         !is_blocked
@@ -219,7 +219,7 @@ impl User {
             ended: None,
             content: due.content.clone(),
         };
-        self.replay.insert(Delivery { arm, ..spread.into_delivery() });
+        self.buffer.insert(Delivery { arm, ..spread.into_delivery() });
         self.mark_delivered(due.content.campaign());
         context.report(OutcomeKind::Published, OutcomeSubject { arm, ..OutcomeSubject::engagement(id.clone(), Some(window)) });
         let listing = self.profile.as_mut().and_then(|profile| {

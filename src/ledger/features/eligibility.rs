@@ -45,7 +45,7 @@ impl User {
     /// trigger.
     pub fn waits_for_trigger(&self, context: &Context<'_>, campaign: &Campaign) -> bool {
         context.settings.version.requires_eligibility_until_shown()
-            && self.replay.of(campaign.id()).any(Delivery::depends_on_eligibility)
+            && self.buffer.of(campaign.id()).any(Delivery::depends_on_eligibility)
             && !self.subject(context).is_triggered(campaign)
     }
 
@@ -53,18 +53,18 @@ impl User {
     ///
     /// A holder on a lease cannot receive a withdraw. It is checked when it reattaches.
     pub fn withdraw_ineligible(&mut self, context: &mut Context<'_>) {
-        let may_hold_offers = self.replay.copies_count() > 0 && self.devices.attached_count() > 0;
+        let may_hold_offers = self.buffer.campaign_count() > 0 && self.devices.attached_count() > 0;
         if !may_hold_offers || !context.settings.version.requires_eligibility_until_shown() {
             return;
         }
         let subject = self.subject(context);
         let is_ineligible = |delivery: &Delivery| !delivery.holders().is_empty() && !is_targeted(&subject, context, delivery);
-        let ineligible: Vec<usize> = (0..self.replay.len()).filter(|index| is_ineligible(self.replay.get(*index))).collect();
+        let ineligible: Vec<usize> = (0..self.buffer.len()).filter(|index| is_ineligible(self.buffer.get(*index))).collect();
         if let Some(at) = self.next_eligibility_change(&subject, context) {
             self.evaluate_campaigns_at(at);
         }
         for index in ineligible {
-            let delivery = self.replay.get_mut(index);
+            let delivery = self.buffer.get_mut(index);
             for holder in delivery.holders().to_vec() {
                 let Some(connection) = self.devices.connection_of(&holder.device) else { continue };
                 let (id, window, reason, at) = (delivery.id(), delivery.window, delivery.release_reason(context), context.at);
@@ -75,7 +75,7 @@ impl User {
     }
 
     fn next_eligibility_change(&self, subject: &Subject<'_>, context: &Context<'_>) -> Option<LedgerTime> {
-        let unseen = self.replay.iter().filter(|delivery| delivery.depends_on_eligibility());
+        let unseen = self.buffer.iter().filter(|delivery| delivery.depends_on_eligibility());
         unseen.filter_map(|delivery| subject.next_audience_change(&context.campaigns.of(&delivery.content)?.snapshot.campaign)).min()
     }
 }

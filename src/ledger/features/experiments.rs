@@ -49,7 +49,7 @@ impl User {
     /// Gives the winner to a delivery that is about to be offered. One that a device holds keeps its variant, because it
     /// may be on screen.
     pub(crate) fn switch_to_winner(&mut self, context: &Context<'_>, index: usize) {
-        let delivery = self.replay.get(index);
+        let delivery = self.buffer.get(index);
         let campaign =
             delivery.content.campaign().filter(|_| delivery.arm.is_some()).and_then(|number| context.campaigns.by_number(number));
         let arm = campaign.and_then(|campaign| self.arm_after_winner(campaign));
@@ -59,10 +59,10 @@ impl User {
             && delivery.holders().is_empty()
             && let Some(due) = context.campaigns.due(&delivery.id(), arm)
         {
-            let mut delivery = self.replay.remove(index);
+            let mut delivery = self.buffer.remove(index);
             delivery.arm = arm;
             delivery.replace_content(due.content, context.settings.version);
-            self.replay.insert(delivery);
+            self.buffer.insert(delivery);
         }
     }
 

@@ -177,7 +177,7 @@ impl User {
 
     fn store_result(&mut self, context: &Context<'_>, record: &Settled, answers: Vec<(String, Value)>, revision: Option<u64>) {
         let Some(campaign) = context.campaigns.get(&record.id).filter(|campaign| campaign.keeps_user_state()) else { return };
-        if self.is_abandoned_replay(campaign, record, context.settings.version) {
+        if self.is_abandoned_repeat(campaign, record, context.settings.version) {
             return;
         }
         let seen = revision.filter(|_| !answers.is_empty()).map(|revision| (revision, record.arm));
@@ -211,7 +211,7 @@ impl User {
     }
 
     /// Returns whether the record must leave an earlier completion as the user's result.
-    fn is_abandoned_replay(&self, campaign: &Campaign, record: &Settled, version: Version) -> bool {
+    fn is_abandoned_repeat(&self, campaign: &Campaign, record: &Settled, version: Version) -> bool {
         let yields = record.state == State::Withdrawn || record.is_superseded() && record.state != State::Completed;
         version.requests_lapse() && yields && self.has_completed(campaign)
     }
@@ -249,7 +249,7 @@ impl User {
     /// Returns the fields that `$campaign` can test.
     pub(super) fn history(&self, campaign: &Campaign, subject: &Subject<'_>) -> Inputs {
         let mut own = self.participations.get(campaign.number);
-        let records = self.settled.of(campaign.id()).filter(|record| !self.is_abandoned_replay(campaign, record, subject.version));
+        let records = self.settled.of(campaign.id()).filter(|record| !self.is_abandoned_repeat(campaign, record, subject.version));
         let is_ranked = subject.version.history_ignores_outranked_results();
         let is_completion =
             |record: Settled| record.state == State::Completed && record.blocks_campaign(subject.campaigns, subject.at, subject.version);
@@ -258,7 +258,7 @@ impl User {
         records
             .filter(|record| !(skips_superseded && record.is_superseded()))
             .for_each(|record| own.add_result(CampaignResult::of(&record, campaign)));
-        let open = self.replay.of(campaign.id()).map(|delivery| delivery.state).find(|state| *state > State::Queued);
+        let open = self.buffer.of(campaign.id()).map(|delivery| delivery.state).find(|state| *state > State::Queued);
         let result = own.result.filter(|result| result.has_user_input() || open.is_none());
         let winner = self.arm_after_winner(campaign).filter(|_| result.is_some() || open.is_some());
         let arm = winner.or(own.assignment.and_then(|assignment| assignment.delivered_arm()));

@@ -18,27 +18,27 @@ const AWAY_MAX: Millis = Millis(10 * 60_000);
 impl User {
     /// Converts the requests of rule version 9, and ends those whose device has been away for too long.
     pub(crate) fn lapse_requests(&mut self, context: &Context<'_>) {
-        while let Some(index) = self.replay.position(|delivery| delivery.has_old_request(context.settings.version)) {
-            let mut delivery = self.replay.remove(index);
+        while let Some(index) = self.buffer.position(|delivery| delivery.has_old_request(context.settings.version)) {
+            let mut delivery = self.buffer.remove(index);
             self.convert_stored_request(context, &mut delivery);
-            self.replay.insert(delivery);
+            self.buffer.insert(delivery);
         }
         let has_lapsed = |request: &Request| request.lapses_at.is_some_and(|at| at <= context.at) && !mutant!(RequestNeverLapses);
-        self.replay.iter_mut().filter(|delivery| delivery.request.as_deref().is_some_and(has_lapsed)).for_each(Delivery::end_request);
+        self.buffer.iter_mut().filter(|delivery| delivery.request.as_deref().is_some_and(has_lapsed)).for_each(Delivery::end_request);
     }
 
     /// Follows the requesting devices as they leave, return and become visible.
     pub(crate) fn update_requests(&mut self, context: &mut Context<'_>) {
-        for index in 0..self.replay.len() {
+        for index in 0..self.buffer.len() {
             self.update_request(context, index);
-            if self.replay.get(index).is_on_demand() {
+            if self.buffer.get(index).is_on_demand() {
                 self.keep_opened_checklist(context, index);
             }
         }
     }
 
     fn update_request(&mut self, context: &mut Context<'_>, index: usize) {
-        let delivery = self.replay.get_mut(index);
+        let delivery = self.buffer.get_mut(index);
         let Some(request) = &mut delivery.request else { return };
         let device = self.devices.get(&request.device).filter(|device| device.is_attached());
         request.lapses_at = device.is_none().then(|| request.lapses_at.unwrap_or(context.at.plus(AWAY_MAX)));
@@ -52,7 +52,7 @@ impl User {
 
     /// Takes a delivery from the holders that keep it from a visible device that has requested it.
     pub(crate) fn clear_way_for(&mut self, context: &mut Context<'_>, index: usize, requester: &DeviceId) {
-        let delivery = self.replay.get_mut(index);
+        let delivery = self.buffer.get_mut(index);
         for holder in delivery.holders().to_vec() {
             // A deferred delivery waits for its page, so the device needs a new offer that is marked as requested.
             let must_release = if holder.device == *requester { holder.deferral.is_some() } else { delivery.is_single_holder() };
@@ -82,7 +82,7 @@ impl User {
         if let Some(record) = earlier.max_by_key(|record| (record.state == State::Completed, record.times.settled_at)) {
             let closes_at = context.campaigns.counts_until(&record, context.settings.version);
             self.remove_record(context, &record);
-            self.remember(&Settled { times: Times { closes_at, ..record.times }, reason: None, ..record }, context);
+            self.store_record(&Settled { times: Times { closes_at, ..record.times }, reason: None, ..record }, context);
         } else if campaign.repeats_on_request() && delivery.published_at.plus(DAY) <= context.at {
             delivery.origin = Origin::Unknown;
         }

@@ -49,7 +49,7 @@ impl User {
     pub(crate) fn infer_moves(&mut self, context: &Context<'_>) {
         let is_due = |merge: &&Merge| merge.at <= context.campaigns.collection.moves_since && merge.has_expired(context.at);
         for merge in Vec::from_iter(self.merges().filter(is_due).cloned()) {
-            let open = self.replay.iter().filter(|open| open.data().is_some()).map(|open| (open.id(), open.window));
+            let open = self.buffer.iter().filter(|open| open.data().is_some()).map(|open| (open.id(), open.window));
             let settled = self.settled.iter().filter(|record| record.has_response(context) && record.times.settled_at >= merge.at);
             for (id, window) in Vec::from_iter(open.chain(settled.map(|record| (record.id, record.window)))) {
                 if let Some(campaign) = context.campaigns.get(&id).filter(|_| window.opened_at() <= merge.at) {

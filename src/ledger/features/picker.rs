@@ -64,7 +64,7 @@ impl User {
 
     /// Withdraws the open picker. A settled one keeps its result.
     pub(crate) fn withdraw_picker(&mut self, context: &mut Context<'_>) -> Option<PickerView> {
-        if let Some(index) = self.replay.position(is_picker) {
+        if let Some(index) = self.buffer.position(is_picker) {
             self.settle(context, index, Ending::because(State::Withdrawn, Reason::Publisher));
         }
         self.picker()
@@ -72,7 +72,7 @@ impl User {
 
     /// Returns the newest picker.
     pub(crate) fn picker(&self) -> Option<PickerView> {
-        match self.replay.iter().find(|delivery| is_picker(delivery)) {
+        match self.buffer.iter().find(|delivery| is_picker(delivery)) {
             Some(open) => Some(PickerView::of(open, open.state)),
             None => self.targeting()?.picker.as_deref().cloned(),
         }

@@ -97,7 +97,7 @@ impl User {
     /// Returns whether the user may still answer a campaign. The tags are then kept after the last device leaves,
     /// because the answer can arrive over HTTP or in the next hello.
     pub(crate) fn may_respond(&self) -> bool {
-        self.replay.copies_count() > 0 && self.replay.iter().any(|delivery| delivery.is_of_campaign() && delivery.state > State::Queued)
+        self.buffer.campaign_count() > 0 && self.buffer.iter().any(|delivery| delivery.is_of_campaign() && delivery.state > State::Queued)
     }
 }
 

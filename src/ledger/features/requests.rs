@@ -55,7 +55,7 @@ impl Settled {
 }
 
 impl User {
-    /// Decides a request. The offer is made by the `fill` that follows.
+    /// Decides a request. The offer is made by the `make_offers` that follows.
     pub(crate) fn request(&mut self, context: &mut Context<'_>, device: &DeviceId, id: &EngagementId) -> RequestReply {
         let Some(device) = self.devices.get(device).filter(|device| device.is_attached()).cloned() else {
             return RequestReply::NotAttached;
@@ -67,7 +67,7 @@ impl User {
             let is_completed = reports_completion && campaign.state(context.at) == CampaignState::Ended && self.has_completed(&campaign);
             return if is_completed { RequestReply::Completed } else { RequestReply::Unavailable };
         }
-        // An edit may have ended `repeat` while a replay was open.
+        // An edit may have ended `repeat` while a repeated delivery was open.
         if requests_lapse
             && !campaign.repeats_on_request()
             && self.is_in_force(context, id, State::Completed)
@@ -80,21 +80,21 @@ impl User {
         }
         let is_open = |delivery: &Delivery| delivery.content.campaign() == Some(campaign.number);
         // A delivery whose window has closed can stay on a screen, but cannot move.
-        if let Some(index) = self.replay.position(|delivery| is_open(delivery) && delivery.is_overdue(context.at)) {
-            let delivery = self.replay.get(index);
+        if let Some(index) = self.buffer.position(|delivery| is_open(delivery) && delivery.is_overdue(context.at)) {
+            let delivery = self.buffer.get(index);
             if delivery.is_held_by(&device.id) && (delivery.may_be_on_screen() || !requests_lapse) {
                 return RequestReply::Offered;
             }
             self.settle(context, index, Ending::because(State::Expired, Reason::WindowClosed));
         }
-        if !self.replay.iter().any(is_open)
+        if !self.buffer.iter().any(is_open)
             && let Err(reply) = self.begin_requested(context, &campaign)
         {
             return reply;
         }
         // A user in the control group has no delivery.
-        let Some(index) = self.replay.position(is_open) else { return RequestReply::Unavailable };
-        if self.replay.get(index).state == State::Queued && context.campaigns.is_blocked_for(id, &self.subject(context)) {
+        let Some(index) = self.buffer.position(is_open) else { return RequestReply::Unavailable };
+        if self.buffer.get(index).state == State::Queued && context.campaigns.is_blocked_for(id, &self.subject(context)) {
             return self.reply_without_capacity(context);
         }
         self.move_to_requester(context, index, &device);
@@ -112,7 +112,7 @@ impl User {
         if device.is_link {
             return device.id.link_campaign() == Some(campaign.number);
         }
-        let has_begun = self.replay.of(campaign.id()).any(|delivery| delivery.is_seen() || delivery.is_exempt());
+        let has_begun = self.buffer.of(campaign.id()).any(|delivery| delivery.is_seen() || delivery.is_exempt());
         campaign.spec().options.on_request.is_some()
             && context.campaigns.device_filter(campaign.id(), context.at, context.settings.version).accepts(&device.context)
             && (has_begun || self.subject(context).is_in_audience(Criteria::of(campaign)))
@@ -121,7 +121,7 @@ impl User {
     /// Returns whether the device can hold the campaign, with one delivery more than its `max_in_flight`.
     fn has_slot_for_request(&self, device: &Device, id: &EngagementId) -> bool {
         let takes_slot = |other: &&Delivery| other.is_held_by(&device.id) || other.waiting_requester() == Some(&device.id);
-        self.replay.iter().filter(|other| !other.is_of(id)).filter(takes_slot).count() <= usize::from(device.max_in_flight)
+        self.buffer.iter().filter(|other| !other.is_of(id)).filter(takes_slot).count() <= usize::from(device.max_in_flight)
     }
 
     /// Returns the records that keep the campaign from the user.
@@ -134,7 +134,7 @@ impl User {
     }
 
     /// Returns whether the user has requested the delivery after a completion in this round.
-    pub(crate) fn is_replay(&self, context: &Context<'_>, delivery: &Delivery) -> bool {
+    pub(crate) fn is_requested_again(&self, context: &Context<'_>, delivery: &Delivery) -> bool {
         delivery.is_on_demand() && self.is_in_force(context, &delivery.id(), State::Completed)
     }
 
@@ -146,7 +146,7 @@ impl User {
         }
         let is_withdrawn = self.records_in_force(context, id).any(|record| record.reason == Some(Reason::Publisher));
         let has_direct_publish = self.records_in_force(context, id).any(|record| !record.is_of_campaign)
-            || self.replay.of(id).next().is_some()
+            || self.buffer.of(id).next().is_some()
             || self.spreads.iter().any(|spread| spread.is_of(id));
         let begun_count = self.records_of(campaign).filter(|record| record.window.opened_at().plus(DAY) > context.at).count();
         if is_withdrawn || has_direct_publish || begun_count >= DAILY_MAX {
@@ -158,9 +158,9 @@ impl User {
         self.create_campaign_delivery(context, id);
         // Another campaign may require or exclude the variant that was just assigned.
         self.reevaluate_follow_ups(context.campaigns, id);
-        let Some(index) = self.replay.position(|delivery| delivery.is_of(id)) else { return Ok(()) };
+        let Some(index) = self.buffer.position(|delivery| delivery.is_of(id)) else { return Ok(()) };
         if context.settings.version.requests_lapse() && !mutant!(RequestReplacesCompletion) {
-            self.replay.get_mut(index).origin = Origin::Request;
+            self.buffer.get_mut(index).origin = Origin::Request;
         } else {
             self.supersede_records(context, campaign, |_| true);
         }
@@ -181,7 +181,7 @@ impl User {
         let superseded = record.superseded(context.at);
         if record.reason != Some(Reason::Reset) || record.times.closes_at > superseded.times.closes_at {
             self.remove_record(context, record);
-            self.remember(&superseded, context);
+            self.store_record(&superseded, context);
         }
     }
 
@@ -205,8 +205,8 @@ impl User {
 
     /// Makes a delivery that a request began an ordinary one, because the campaign now selects the user anyway.
     pub(super) fn make_ordinary(&mut self, context: &mut Context<'_>, id: &EngagementId) {
-        let Some(index) = self.replay.position(|delivery| delivery.is_of(id) && delivery.is_on_demand()) else { return };
-        let delivery = self.replay.get_mut(index);
+        let Some(index) = self.buffer.position(|delivery| delivery.is_of(id) && delivery.is_on_demand()) else { return };
+        let delivery = self.buffer.get_mut(index);
         if delivery.origin == Origin::Request || context.campaigns.round_of(&delivery.content) > 0 {
             delivery.origin = Origin::Ordinary;
             let campaign = delivery.content.campaign();
@@ -216,7 +216,7 @@ impl User {
 
     /// Lifts the delivery's waits, and takes it from the holders that keep it from the requesting device.
     fn move_to_requester(&mut self, context: &mut Context<'_>, index: usize, device: &Device) {
-        let delivery = self.replay.get_mut(index);
+        let delivery = self.buffer.get_mut(index);
         delivery.is_requested = true;
         if context.settings.version.requests_lapse() {
             delivery.begin_request(device.id.clone(), Stage::Waiting);
@@ -233,7 +233,7 @@ impl User {
 
     /// Returns whether `device` is a link's, and `key` is not a delivery of the link's campaign.
     pub(crate) fn is_outside_link(&self, context: &Context<'_>, device: &DeviceId, key: &Key) -> bool {
-        let open = || self.replay.get(self.replay.find(key, device)?).content.campaign();
+        let open = || self.buffer.get(self.buffer.find(key, device)?).content.campaign();
         let settled = || Some(self.settled.find(key, device)?.campaign_delivery?.campaign_number);
         context.link_campaign(device).is_some_and(|number| open().or_else(settled) != Some(number))
     }

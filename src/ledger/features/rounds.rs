@@ -41,7 +41,7 @@ impl User {
             let ends_at = || context.campaigns.message_ends_at(&delivery.content, context.settings.version);
             capped_until.or_else(|| delivery.is_seen().then(ends_at).flatten())
         };
-        if let Some(at) = self.replay.iter().filter_map(due).filter(|at| *at > context.at).min() {
+        if let Some(at) = self.buffer.iter().filter_map(due).filter(|at| *at > context.at).min() {
             self.evaluate_campaigns_at(at);
         }
     }

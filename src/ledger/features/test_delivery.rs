@@ -51,7 +51,7 @@ impl User {
         engagement.window = Some(TEST_LIFETIME);
         let content = Content::of(&engagement);
         let is_this_test = |delivery: &Delivery| delivery.is_test && delivery.content.is_of(&engagement.id);
-        if let Some(index) = self.replay.position(is_this_test) {
+        if let Some(index) = self.buffer.position(is_this_test) {
             self.settle(context, index, Ending::because(State::Withdrawn, Reason::Reset));
         }
         // A test never evicts a real delivery.
@@ -69,9 +69,9 @@ impl User {
             has_deliveries: false,
             ended: None,
         };
-        self.replay.insert(Delivery { is_test: true, arm, ..spread.into_delivery() });
-        self.fill(context);
-        Ok(self.replay.iter().find(|delivery| is_this_test(delivery)).map_or(State::Queued, |delivery| delivery.state))
+        self.buffer.insert(Delivery { is_test: true, arm, ..spread.into_delivery() });
+        self.make_offers(context);
+        Ok(self.buffer.iter().find(|delivery| is_this_test(delivery)).map_or(State::Queued, |delivery| delivery.state))
     }
 
     pub(crate) fn remember_test(&mut self, delivery: &Delivery, record: Settled) {

@@ -199,7 +199,7 @@ impl User {
                     list[index].stage = Stage::Ready { until };
                     self.evaluated_change.invalidate();
                     let has_delivery =
-                        self.replay.iter().any(|delivery| delivery.content.campaign() == Some(number) && !delivery.is_on_demand());
+                        self.buffer.iter().any(|delivery| delivery.content.campaign() == Some(number) && !delivery.is_on_demand());
                     if has_delivery && version.requires_eligibility_until_shown() {
                         self.mark_delivered(Some(number));
                     }
@@ -223,7 +223,7 @@ impl User {
             let is_unseen = !delivery.is_seen() && !delivery.is_exempt();
             delivery.content.campaign() == Some(campaign) && is_unseen && context.campaigns.has_trigger(&delivery.content)
         };
-        if let Some(index) = self.replay.position(is_late) {
+        if let Some(index) = self.buffer.position(is_late) {
             self.settle(context, index, Ending::because(State::Expired, Reason::Ttl));
         }
     }

@@ -161,7 +161,7 @@ impl User {
         let is_answered_completion =
             |other: Settled| other.state == State::Completed && other.has_response(context) && other.is_of_round(context, campaign);
         let is_duplicate = unfinished.responses.last().is_some_and(|(window, _)| *window > record.window)
-            || self.replay.of(&record.id).any(|open| open.data().is_some())
+            || self.buffer.of(&record.id).any(|open| open.data().is_some())
             || self.records_of(campaign).any(is_answered_completion);
         if !is_duplicate {
             self.count_once(context, number, record.window);

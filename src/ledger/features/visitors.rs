@@ -62,7 +62,7 @@ impl User {
         if visited_at.plus(VISITOR_RETENTION) > context.at {
             return;
         }
-        while !self.replay.is_empty() {
+        while !self.buffer.is_empty() {
             self.settle(context, 0, Ending::because(State::Expired, Reason::WindowClosed));
         }
         for spread in self.spreads.drain(..).filter(|spread| spread.is_waiting()) {

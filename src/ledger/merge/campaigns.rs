@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::Moved;
+use super::MergeItem;
 use crate::ledger::campaign::assignment::{Assignment, CurrentDelivery};
 use crate::ledger::features::participation::Participation;
 use crate::ledger::features::unfinished::Unfinished;
@@ -19,7 +19,7 @@ use crate::ledger::user::state::settled::{Settled, is_blocking, is_done};
 impl User {
     fn current_delivery(&self, context: &Context<'_>, number: u64) -> Option<CurrentDelivery> {
         let id = context.campaigns.by_number(number)?.id();
-        if let Some(open) = self.replay.of(id).find(|open| open.content.campaign() == Some(number)) {
+        if let Some(open) = self.buffer.of(id).find(|open| open.content.campaign() == Some(number)) {
             return Some(CurrentDelivery { arm: open.arm, window: open.window, is_seen: open.is_seen(), done_at: None });
         }
         let record = self.settled.of(id).filter(|record| is_blocking(context, record)).last()?;
@@ -28,8 +28,8 @@ impl User {
     }
 
     /// Returns the participations as items of a merge, which must follow the deliveries and records.
-    pub(crate) fn moved_participations(&self, context: &Context<'_>) -> Vec<Moved> {
-        let moved = |participation: Participation| Moved::Participation {
+    pub(crate) fn moved_participations(&self, context: &Context<'_>) -> Vec<MergeItem> {
+        let moved = |participation: Participation| MergeItem::Participation {
             window: self.current_delivery(context, participation.campaign_number).map(|current| current.window),
             participation,
         };
@@ -59,7 +59,7 @@ impl User {
                 std::mem::swap(&mut own.assignment, &mut other.assignment);
             }
             own.moves.append(&mut other.moves);
-            other.result.iter_mut().flat_map(|result| &mut result.source).for_each(|source| source.is_moved = true);
+            other.result.iter_mut().flat_map(|result| &mut result.source).for_each(|source| source.is_from_merged_id = true);
             // Remembered answers stay with the surviving record.
             let done_at = survivor.and_then(|survivor| survivor.done_at);
             let results = [other.result.take(), own.result.take()];
@@ -83,14 +83,14 @@ impl User {
     }
 
     /// Removes the leftovers, and returns them as items of a merge, which must precede the deliveries and records.
-    pub(crate) fn move_unfinished(&mut self, context: &Context<'_>) -> Vec<Moved> {
+    pub(crate) fn move_unfinished(&mut self, context: &Context<'_>) -> Vec<MergeItem> {
         self.store_unfinished(context);
         let mut items = Vec::new();
         for own in Vec::from_iter(self.participations.iter()) {
             let Some(unfinished) = own.unfinished else { continue };
             let responses = unfinished.responses.into_iter().map(|(window, merged_id)| (window, merged_id.or(Some(context.user.clone()))));
             let unfinished = Unfinished { responses: responses.collect(), ..unfinished };
-            items.push(Moved::Unfinished { campaign_number: own.campaign_number, unfinished });
+            items.push(MergeItem::Unfinished { campaign_number: own.campaign_number, unfinished });
             self.participations.update(own.campaign_number, |own| own.unfinished = None);
         }
         items
@@ -112,7 +112,7 @@ impl User {
     }
 
     /// Removes a merged ID that is being erased from the leftovers and moves.
-    pub(crate) fn unlink_responses(&mut self, erased: &UserId) {
+    pub(crate) fn forget_merged_id(&mut self, erased: &UserId) {
         let mut all = Vec::from_iter(self.participations.iter());
         for unfinished in all.iter_mut().filter_map(|own| own.unfinished.as_mut()) {
             unfinished.responses.retain(|(_, merged_id)| merged_id.as_ref() != Some(erased));
@@ -140,7 +140,7 @@ impl User {
     /// issue the same window ID.
     fn separate_response(&self, context: &mut Context<'_>, incoming: &mut Delivery) {
         let (id, window) = (incoming.id(), incoming.window);
-        let is_taken = || self.replay.of(&id).any(|own| own.window == window) || self.settled.of(&id).any(|own| own.window == window);
+        let is_taken = || self.buffer.of(&id).any(|own| own.window == window) || self.settled.of(&id).any(|own| own.window == window);
         // A delivery that stays open beside the record can still get answers.
         let stays_beside = |own: Settled| own.window == window && (incoming.is_exempt() || !is_blocking(context, &own));
         let may_answer =

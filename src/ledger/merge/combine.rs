@@ -27,16 +27,16 @@ impl User {
         let (id, window) = (record.id.clone(), record.window);
         self.count_for_spread(context, &mut record);
         let duplicate =
-            self.replay.position(|own| own.is_of(&id) && own.content.scope() == record.scope && own.device() == device_of(&record));
-        if let Some(index) = duplicate.filter(|index| !continues_beside(context, self.replay.get(*index), &record)) {
-            let own = self.replay.get(index).window;
+            self.buffer.position(|own| own.is_of(&id) && own.content.scope() == record.scope && own.device() == device_of(&record));
+        if let Some(index) = duplicate.filter(|index| !continues_beside(context, self.buffer.get(*index), &record)) {
+            let own = self.buffer.get(index).window;
             if !is_final(context, &record) {
                 return self.add_record_alias(context, &record, own);
             }
-            if self.replay.get(index).is_requested && record.yields_to_request(context.campaigns) {
+            if self.buffer.get(index).is_requested && record.yields_to_request(context.campaigns) {
                 return self.keep_record(context, &record.superseded(context.at));
             }
-            let own_copy = self.replay.remove(index);
+            let own_copy = self.buffer.remove(index);
             extend_record(context, &mut record, own_copy.closes_at);
             let was_answered = record.has_response(context);
             record.inherit_data(&own_copy.to_settled(&discarded_by_merge(), context));
@@ -61,7 +61,7 @@ impl User {
                 let mut extended = own.clone();
                 extend_record(context, &mut extended, record.times.closes_at);
                 self.remove_record(context, &own);
-                self.remember(&extended, context);
+                self.store_record(&extended, context);
                 return self.add_record_alias(context, &record, own.window);
             }
             if !is_done(record.state) || (is_done(own.state) && !lasts_longer && !outranks(context, &record, &own)) {
@@ -97,25 +97,25 @@ impl User {
             if keeps_progress {
                 self.receive_progress(context, spread, &delivery);
             }
-            return self.end(context, &delivery, &discarded_by_merge());
+            return self.report_ending(context, &delivery, &discarded_by_merge());
         }
-        let duplicate = self.replay.position(|own| own.is_of(&id) && own.content.scope() == scope && own.device() == device.as_ref());
+        let duplicate = self.buffer.position(|own| own.is_of(&id) && own.content.scope() == scope && own.device() == device.as_ref());
         if let Some(index) = duplicate {
-            let own = self.replay.get(index).window;
+            let own = self.buffer.get(index).window;
             let counts_once = context.settings.version.counts_person_once();
             let progress = |copy: &Delivery| copy.progress(counts_once);
-            if progress(self.replay.get(index)) >= progress(&delivery) {
-                self.replay.get_mut(index).inherit_request(&delivery);
+            if progress(self.buffer.get(index)) >= progress(&delivery) {
+                self.buffer.get_mut(index).inherit_request(&delivery);
                 if keeps_progress {
-                    self.replay.get_mut(index).inherit_wait(&delivery);
+                    self.buffer.get_mut(index).inherit_wait(&delivery);
                 }
                 if delivery.is_target_missing {
-                    self.replay.get_mut(index).report_missing(context, delivery.step + 1);
+                    self.buffer.get_mut(index).report_missing(context, delivery.step + 1);
                 }
                 self.add_key_alias(context, &id, window, own);
-                return self.discard(context, &delivery, self.replay.get(index).data().is_some());
+                return self.discard(context, &delivery, self.buffer.get(index).data().is_some());
             }
-            let own_copy = self.replay.remove(index);
+            let own_copy = self.buffer.remove(index);
             if keeps_progress && own_copy.holders().is_empty() {
                 delivery.inherit_wait(&own_copy);
             }
@@ -143,7 +143,7 @@ impl User {
         }
         // Without room for a record, the delivery could not be deduplicated later.
         if self.reserve_record(context).is_err() {
-            return self.end(context, &delivery, &Ending::because(State::Dropped, Reason::BufferFull));
+            return self.report_ending(context, &delivery, &Ending::because(State::Dropped, Reason::BufferFull));
         }
         self.insert_or_drop(context, delivery, context.settings.merged_buffer());
     }
@@ -152,12 +152,12 @@ impl User {
     fn discard(&mut self, context: &mut Context<'_>, copy: &Delivery, is_other_answered: bool) {
         let campaign = context.tracked_campaign(copy.content.campaign());
         let is_duplicate = is_other_answered || campaign.is_none_or(|campaign| self.unfinished(context, campaign).has_responses());
-        self.end(context, copy, &Ending { is_duplicate, ..discarded_by_merge() });
+        self.report_ending(context, copy, &Ending { is_duplicate, ..discarded_by_merge() });
     }
 
     /// Returns the position in the publish order. All deliveries and records of one publish share a position.
     pub(super) fn sequence_of(&mut self, id: &EngagementId, window: WindowId) -> u64 {
-        let open = self.replay.of(id).filter(|own| own.window == window).map(|own| own.sequence);
+        let open = self.buffer.of(id).filter(|own| own.window == window).map(|own| own.sequence);
         let settled = self.settled.of(id).filter(|own| own.window == window).map(|own| own.sequence);
         let known = open.chain(settled).next();
         known.unwrap_or_else(|| {
@@ -179,7 +179,7 @@ impl User {
 
     fn keep_record(&mut self, context: &mut Context<'_>, record: &Settled) {
         // Two shards can issue the same window. A late answer to the record would then replace the other's response.
-        let is_taken = record.is_of_campaign && self.replay.of(&record.id).any(|own| own.window == record.window);
+        let is_taken = record.is_of_campaign && self.buffer.of(&record.id).any(|own| own.window == record.window);
         if is_taken && context.settings.version.merge_separates_records() {
             let window = WindowId(record.window.0 + 1);
             context.reserve_window_id(window);
@@ -188,7 +188,7 @@ impl User {
         }
         let is_known = self.settled.of(&record.id).any(|own| (own.window, &own.device) == (record.window, &record.device));
         if !is_known && self.reserve_record(context).is_ok() {
-            self.remember(record, context);
+            self.store_record(record, context);
         }
     }
 
@@ -196,9 +196,9 @@ impl User {
     pub(super) fn restrict_to_requests(&mut self, context: &Context<'_>) {
         let is_settled = |own: &Delivery| self.records_in_force(context, &own.id()).next().is_some();
         let is_restricted = |own: &Delivery| own.is_of_campaign() && !own.is_on_demand() && is_settled(own);
-        let restricted: Vec<usize> = (0..self.replay.len()).filter(|index| is_restricted(self.replay.get(*index))).collect();
+        let restricted: Vec<usize> = (0..self.buffer.len()).filter(|index| is_restricted(self.buffer.get(*index))).collect();
         for index in restricted.into_iter().filter(|_| context.settings.version.requests_lapse()) {
-            self.replay.get_mut(index).origin = Origin::Request;
+            self.buffer.get_mut(index).origin = Origin::Request;
         }
     }
 }

@@ -84,7 +84,7 @@ pub enum MergeStep {
 pub struct Part {
     /// The number of items in earlier parts.
     taken: u32,
-    items: Vec<Moved>,
+    items: Vec<MergeItem>,
 }
 
 impl Part {
@@ -106,7 +106,7 @@ impl Part {
 
     fn answered(&self) -> impl Iterator<Item = &Delivery> {
         self.items.iter().filter_map(|item| match item {
-            Moved::Delivery(delivery) if delivery.has_answers() => Some(delivery),
+            MergeItem::Delivery(delivery) if delivery.has_answers() => Some(delivery),
             _ => None,
         })
     }
@@ -115,35 +115,35 @@ impl Part {
     #[must_use]
     #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     pub fn version(&self) -> Version {
-        let version_of = |item: &Moved| match item {
-            Moved::Participation { participation, .. } if participation.names_responses() => Version::EXACT_DELETIONS,
-            Moved::Unfinished { .. } => Version::ONCE_PER_PERSON,
-            Moved::Settled(record) if record.is_deleted() => Version::DELETIONS,
-            Moved::Participation { participation, .. } if participation.has_deleted_answers() => Version::DELETIONS,
-            Moved::Delivery(delivery) if !delivery.fits_21_fields() => Version::ONCE_PER_PERSON,
-            Moved::Delivery(delivery) if delivery.is_requested => Version::REQUESTS,
-            Moved::Delivery(Delivery { content, .. }) | Moved::Spread(Spread { content, .. }) if content.has_show_on() => {
+        let version_of = |item: &MergeItem| match item {
+            MergeItem::Participation { participation, .. } if participation.names_responses() => Version::EXACT_DELETIONS,
+            MergeItem::Unfinished { .. } => Version::ONCE_PER_PERSON,
+            MergeItem::Settled(record) if record.is_deleted() => Version::DELETIONS,
+            MergeItem::Participation { participation, .. } if participation.has_deleted_answers() => Version::DELETIONS,
+            MergeItem::Delivery(delivery) if !delivery.fits_21_fields() => Version::ONCE_PER_PERSON,
+            MergeItem::Delivery(delivery) if delivery.is_requested => Version::REQUESTS,
+            MergeItem::Delivery(Delivery { content, .. }) | MergeItem::Spread(Spread { content, .. }) if content.has_show_on() => {
                 Version::DEVICE_CONDITIONS
             }
-            Moved::Delivery(delivery) if !delivery.fits_16_fields() => Version::OFFLINE_ANSWERS,
-            Moved::Settled(record) if record.data.is_some() => Version::OFFLINE_ANSWERS,
-            Moved::Participation { participation, .. } if participation.assignment.is_some_and(|own| !own.fits_version_8()) => {
+            MergeItem::Delivery(delivery) if !delivery.fits_16_fields() => Version::OFFLINE_ANSWERS,
+            MergeItem::Settled(record) if record.data.is_some() => Version::OFFLINE_ANSWERS,
+            MergeItem::Participation { participation, .. } if participation.assignment.is_some_and(|own| !own.fits_version_8()) => {
                 Version::WINNERS
             }
-            Moved::Participation { participation, .. } if participation.result.as_ref().is_some_and(|result| result.seen.is_some()) => {
+            MergeItem::Participation { participation, .. } if participation.result.as_ref().is_some_and(|result| result.seen.is_some()) => {
                 Version::SEEN_LAYOUTS
             }
-            Moved::Participation { .. } | Moved::Settled(Settled { arm: Some(_), .. }) => Version::EXPERIMENTS,
-            Moved::Targeting(targeting) => targeting.version(),
-            Moved::Delivery(delivery) if delivery.was_snoozed || delivery.advanced_by != 0 => Version::EXTENDED_MERGE_PARTS,
-            Moved::Settled(record) if record.campaign_delivery.is_some() => Version::EXTENDED_MERGE_PARTS,
-            Moved::Settled(_)
-            | Moved::Delivery(_)
-            | Moved::Spread(_)
-            | Moved::Listing(_)
-            | Moved::Shown(_)
-            | Moved::Key(_)
-            | Moved::Merge(_) => Version::MERGES,
+            MergeItem::Participation { .. } | MergeItem::Settled(Settled { arm: Some(_), .. }) => Version::EXPERIMENTS,
+            MergeItem::Targeting(targeting) => targeting.version(),
+            MergeItem::Delivery(delivery) if delivery.was_snoozed || delivery.advanced_by != 0 => Version::EXTENDED_MERGE_PARTS,
+            MergeItem::Settled(record) if record.campaign_delivery.is_some() => Version::EXTENDED_MERGE_PARTS,
+            MergeItem::Settled(_)
+            | MergeItem::Delivery(_)
+            | MergeItem::Spread(_)
+            | MergeItem::Listing(_)
+            | MergeItem::Shown(_)
+            | MergeItem::Key(_)
+            | MergeItem::Merge(_) => Version::MERGES,
         };
         self.items.iter().map(version_of).max().unwrap_or(Version::MERGES)
     }
@@ -151,13 +151,13 @@ impl Part {
     /// Returns the approximate size.
     #[must_use]
     pub fn bytes(&self) -> usize {
-        self.items.iter().map(Moved::bytes).sum()
+        self.items.iter().map(MergeItem::bytes).sum()
     }
 }
 
 /// An item that a merge transfers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Moved {
+pub(crate) enum MergeItem {
     Settled(Settled),
     Delivery(Delivery),
     Spread(Spread),
@@ -177,17 +177,17 @@ pub(crate) enum Moved {
     },
 }
 
-impl Moved {
+impl MergeItem {
     /// Returns the approximate size.
     pub fn bytes(&self) -> usize {
         const ITEM_BYTES: usize = 320;
         let texts = match self {
-            Moved::Delivery(delivery) => delivery.content.text_bytes() + delivery.data().map_or(0, |data| data.0.len()),
-            Moved::Spread(spread) => spread.content.text_bytes(),
-            Moved::Targeting(targeting) => targeting.bytes() as usize,
-            Moved::Unfinished { unfinished, .. } => unfinished.ticks.iter().map(String::len).sum(),
-            Moved::Participation { participation, .. } => participation.moves.len() * ITEM_BYTES,
-            Moved::Settled(_) | Moved::Listing(_) | Moved::Shown(_) | Moved::Key(_) | Moved::Merge(_) => 0,
+            MergeItem::Delivery(delivery) => delivery.content.text_bytes() + delivery.data().map_or(0, |data| data.0.len()),
+            MergeItem::Spread(spread) => spread.content.text_bytes(),
+            MergeItem::Targeting(targeting) => targeting.bytes() as usize,
+            MergeItem::Unfinished { unfinished, .. } => unfinished.ticks.iter().map(String::len).sum(),
+            MergeItem::Participation { participation, .. } => participation.moves.len() * ITEM_BYTES,
+            MergeItem::Settled(_) | MergeItem::Listing(_) | MergeItem::Shown(_) | MergeItem::Key(_) | MergeItem::Merge(_) => 0,
         };
         ITEM_BYTES + texts
     }
@@ -195,9 +195,9 @@ impl Moved {
     /// Returns the key under which a device acks the item, if it is a delivery or its record.
     fn key(&self) -> Option<Key> {
         match self {
-            Moved::Settled(record) => Some(Key { id: record.id.clone(), window: record.window }),
-            Moved::Delivery(delivery) => Some(Key { id: delivery.id(), window: delivery.window }),
-            Moved::Spread(spread) => Some(Key { id: spread.id(), window: spread.window }),
+            MergeItem::Settled(record) => Some(Key { id: record.id.clone(), window: record.window }),
+            MergeItem::Delivery(delivery) => Some(Key { id: delivery.id(), window: delivery.window }),
+            MergeItem::Spread(spread) => Some(Key { id: spread.id(), window: spread.window }),
             _ => None,
         }
     }
@@ -210,7 +210,7 @@ pub(crate) struct Merged {
     pub into: UserId,
     pub at: LedgerTime,
     /// The items to transfer, kept until the target has all of them.
-    pub moving: Option<Vec<Moved>>,
+    pub moving: Option<Vec<MergeItem>>,
     /// The deliveries that a visitor had. `None` for any other ID, and for a merge before rule version 10.
     #[serde(default)]
     pub visitor_keys: Option<Vec<Key>>,
@@ -265,7 +265,7 @@ impl User {
             MergeStep::Given => {
                 let merged = self.profile.as_mut().and_then(|profile| profile.merged.as_mut());
                 for moved in merged.filter(|merged| merged.into == *other).and_then(|merged| merged.moving.take()).into_iter().flatten() {
-                    if let Moved::Delivery(delivery) = moved {
+                    if let MergeItem::Delivery(delivery) = moved {
                         context.remove_moved_response(&delivery);
                     }
                 }
@@ -335,7 +335,7 @@ impl User {
         for device in self.devices.iter().filter(|device| device.is_attached()) {
             context.send(device.connection, Action::Close(CloseReason::Merged));
         }
-        let real = self.replay.iter().filter(|delivery| !delivery.is_test);
+        let real = self.buffer.iter().filter(|delivery| !delivery.is_test);
         let mut deliveries: Vec<Delivery> = real.map(|delivery| delivery.without_holders(self.off_screens_at(delivery))).collect();
         deliveries.sort_by_key(|delivery| delivery.sequence);
         let unfinished = self.move_unfinished(context);
@@ -350,13 +350,14 @@ impl User {
             |record: Settled| if is_blocking_campaign(&record) { record } else { Settled { reason: Some(Reason::Reset), ..record } };
         let mut records: Vec<Settled> = settled.iter().map(void_if_stale).collect();
         records.sort_by_key(|record| record.sequence);
-        let moving = unfinished.into_iter().chain(records.into_iter().map(Moved::Settled));
-        let moving = moving.chain(deliveries.into_iter().map(Moved::Delivery)).chain(participations);
-        let moving = moving.chain(spreads.into_iter().map(Moved::Spread)).chain(listed.into_iter().map(Moved::Listing));
-        let moving = moving.chain(groups.into_iter().map(Moved::Shown)).chain(key_aliases.into_iter().map(Moved::Key));
-        let moving: Vec<Moved> = moving.chain(merges.into_iter().map(Moved::Merge)).chain(targeting.map(Moved::Targeting)).collect();
+        let moving = unfinished.into_iter().chain(records.into_iter().map(MergeItem::Settled));
+        let moving = moving.chain(deliveries.into_iter().map(MergeItem::Delivery)).chain(participations);
+        let moving = moving.chain(spreads.into_iter().map(MergeItem::Spread)).chain(listed.into_iter().map(MergeItem::Listing));
+        let moving = moving.chain(groups.into_iter().map(MergeItem::Shown)).chain(key_aliases.into_iter().map(MergeItem::Key));
+        let moving: Vec<MergeItem> =
+            moving.chain(merges.into_iter().map(MergeItem::Merge)).chain(targeting.map(MergeItem::Targeting)).collect();
         let is_limited = context.user.is_of_visitor() && context.settings.version.limits_merged_visitors();
-        let visitor_keys = is_limited.then(|| moving.iter().filter_map(Moved::key).collect());
+        let visitor_keys = is_limited.then(|| moving.iter().filter_map(MergeItem::key).collect());
         let merged = Some(Merged { into: into.clone(), at: context.at, moving: Some(moving), visitor_keys });
         self.profile = Some(Box::new(Profile { signed_out, merged, ..Profile::default() }));
     }
@@ -366,14 +367,18 @@ impl User {
         let Some(merged) = self.profile.as_mut().and_then(|profile| profile.merged.take()) else { return };
         for item in merged.moving.into_iter().flatten().skip(taken) {
             match item {
-                Moved::Delivery(delivery) => self.replay.insert(delivery),
-                Moved::Spread(spread) => self.spreads.push(spread),
-                Moved::Listing(listing) => self.profile.get_or_insert_default().listed.push(listing),
-                Moved::Merge(merge) => self.profile.get_or_insert_default().merges.push(merge),
-                Moved::Participation { participation, .. } => {
+                MergeItem::Delivery(delivery) => self.buffer.insert(delivery),
+                MergeItem::Spread(spread) => self.spreads.push(spread),
+                MergeItem::Listing(listing) => self.profile.get_or_insert_default().listed.push(listing),
+                MergeItem::Merge(merge) => self.profile.get_or_insert_default().merges.push(merge),
+                MergeItem::Participation { participation, .. } => {
                     self.participations.update(participation.campaign_number, |own| *own = participation)
                 }
-                Moved::Settled(_) | Moved::Shown(_) | Moved::Key(_) | Moved::Targeting(_) | Moved::Unfinished { .. } => {}
+                MergeItem::Settled(_)
+                | MergeItem::Shown(_)
+                | MergeItem::Key(_)
+                | MergeItem::Targeting(_)
+                | MergeItem::Unfinished { .. } => {}
             }
         }
     }
@@ -384,7 +389,7 @@ impl User {
         if part.taken != taken {
             return MergeReply::Taken(taken);
         }
-        part.items.iter().for_each(|item| self.take(context, from, item.clone(), responses));
+        part.items.iter().for_each(|item| self.receive_item(context, from, item.clone(), responses));
         self.restrict_to_requests(context);
         // The new items may change which campaigns the user should receive.
         self.evaluated_change.invalidate();
@@ -396,10 +401,10 @@ impl User {
 
     fn end_merge(&mut self, context: &mut Context<'_>, from: &UserId, step: &MergeStep) -> MergeReply {
         if *step == MergeStep::Unlink {
-            self.unlink_responses(from);
+            self.forget_merged_id(from);
         }
         // Only now is it certain which open deliveries stay.
-        let answered = self.replay.iter().filter(|own| own.data().is_some()).map(|own| (own.content.campaign(), own.window));
+        let answered = self.buffer.iter().filter(|own| own.data().is_some()).map(|own| (own.content.campaign(), own.window));
         for (campaign, window) in Vec::from_iter(answered) {
             self.count_once(context, campaign, window);
         }
@@ -416,28 +421,28 @@ impl User {
         MergeReply::Done
     }
 
-    fn take(&mut self, context: &mut Context<'_>, from: &UserId, item: Moved, responses: &[Response]) {
+    fn receive_item(&mut self, context: &mut Context<'_>, from: &UserId, item: MergeItem, responses: &[Response]) {
         match item {
-            Moved::Settled(record) => self.receive_record(context, record),
-            Moved::Delivery(mut delivery) => {
+            MergeItem::Settled(record) => self.receive_record(context, record),
+            MergeItem::Delivery(mut delivery) => {
                 if delivery.has_old_request(context.settings.version) {
                     self.convert_stored_request(context, &mut delivery);
                 }
                 self.receive_response(context, from, &mut delivery, responses);
                 self.receive_delivery(context, delivery);
             }
-            Moved::Participation { participation, window } => self.receive_participation(context, participation, window),
-            Moved::Unfinished { campaign_number, unfinished } => self.receive_unfinished(context, campaign_number, unfinished),
-            Moved::Spread(spread) => self.receive_spread(context, spread),
-            Moved::Listing(listing) => self.receive_listing(context, listing),
-            Moved::Shown(shown) => self.profile.get_or_insert_default().add_shown(shown),
-            Moved::Targeting(targeting) => {
+            MergeItem::Participation { participation, window } => self.receive_participation(context, participation, window),
+            MergeItem::Unfinished { campaign_number, unfinished } => self.receive_unfinished(context, campaign_number, unfinished),
+            MergeItem::Spread(spread) => self.receive_spread(context, spread),
+            MergeItem::Listing(listing) => self.receive_listing(context, listing),
+            MergeItem::Shown(shown) => self.profile.get_or_insert_default().add_shown(shown),
+            MergeItem::Targeting(targeting) => {
                 self.ensure_targeting().absorb(*targeting, context.settings.version);
                 self.pass_triggers(context);
                 self.ensure_targeting().pass_time(context.at);
             }
-            Moved::Key(key) => self.profile.get_or_insert_default().key_aliases.push(key),
-            Moved::Merge(merge) => {
+            MergeItem::Key(key) => self.profile.get_or_insert_default().key_aliases.push(key),
+            MergeItem::Merge(merge) => {
                 let merges = &mut self.profile.get_or_insert_default().merges;
                 if merge.from != *context.user && merges.iter().all(|known| known.from != merge.from) {
                     merges.push(merge);

@@ -28,7 +28,7 @@ impl User {
         let checks_rounds = context.settings.version.merge_ignores_overdue_deliveries() && !self.has_key_alias(&id, spread.window);
         let is_over = |own: &Delivery| checks_rounds && own.device().is_some() && own.is_overdue(context.at);
         let is_known = self.spreads.iter().any(|own| own.is_of(&id))
-            || self.replay.of(&id).any(|own| own.window != spread.window && !is_over(own))
+            || self.buffer.of(&id).any(|own| own.window != spread.window && !is_over(own))
             || self.blocking_record(context, &id, Scope::User, None).is_some();
         let has_room = is_known || self.reserve_buffer_space(context, spread.bytes(), context.settings.merged_buffer()).is_ok();
         if has_room && !is_known {
@@ -46,7 +46,7 @@ impl User {
     /// Transfers a device's progress from the source's delivery to its delivery of the target's spread.
     pub(crate) fn receive_progress(&mut self, context: &mut Context<'_>, spread: usize, from: &Delivery) {
         let (Some(device), id) = (from.device(), from.id()) else { return };
-        let own = |user: &User| user.replay.position(|own| own.is_of(&id) && own.device() == Some(device));
+        let own = |user: &User| user.buffer.position(|own| own.is_of(&id) && own.device() == Some(device));
         if own(self).is_none() {
             let is_done = self.settled.of(&id).any(|record| record.device.as_ref() == Some(device) && is_blocking(context, &record));
             if is_done || self.spreads[spread].ended.is_some() || self.reserve_record(context).is_err() {
@@ -57,7 +57,7 @@ impl User {
             self.insert_or_drop(context, delivery, context.settings.merged_buffer());
         }
         let Some(index) = own(self) else { return };
-        let own = self.replay.get_mut(index);
+        let own = self.buffer.get_mut(index);
         own.inherit_wait(from);
         let progress = |copy: &Delivery| copy.progress(context.settings.version.data_counts_as_progress());
         if own.content.steps() == from.content.steps() && progress(own) < progress(from) {
@@ -89,7 +89,7 @@ impl User {
     pub(crate) fn extend_stored_record(&mut self, context: &Context<'_>, record: &Settled, closes_at: LedgerTime) {
         if context.settings.version.merge_keeps_device_records() && record.scope == Scope::Device && record.times.closes_at < closes_at {
             self.remove_record(context, record);
-            self.remember(&Settled { times: Times { closes_at, ..record.times }, ..record.clone() }, context);
+            self.store_record(&Settled { times: Times { closes_at, ..record.times }, ..record.clone() }, context);
         }
     }
 
@@ -122,7 +122,7 @@ impl User {
             }
             own.ended = Some((State::Withdrawn, Reason::Publisher));
         }
-        while let Some(index) = self.replay.position(|own| own.is_of(id) && own.device().is_some()) {
+        while let Some(index) = self.buffer.position(|own| own.is_of(id) && own.device().is_some()) {
             self.settle(context, index, discarded_by_merge());
         }
     }

@@ -109,7 +109,7 @@ impl Inquiry<'_> {
         if let Some(finding) = self.abandoned(campaign) {
             return finding;
         }
-        if let Some(delivery) = self.user.replay.of(campaign.id()).next() {
+        if let Some(delivery) = self.user.buffer.of(campaign.id()).next() {
             let storage = storage().filter(|_| delivery.state == State::Queued);
             let finding = storage.or_else(|| self.withheld(campaign, delivery));
             let device = || self.no_matching_device(campaign).filter(|_| delivery.holders().is_empty());
@@ -148,7 +148,7 @@ impl Inquiry<'_> {
 
     /// Describes a delivery that only a request has opened, and whose device has left.
     fn abandoned(&self, campaign: &Campaign) -> Option<Finding> {
-        let delivery = self.user.replay.of(campaign.id()).find(|delivery| delivery.is_on_demand() && delivery.holders().is_empty())?;
+        let delivery = self.user.buffer.of(campaign.id()).find(|delivery| delivery.is_on_demand() && delivery.holders().is_empty())?;
         let next = match delivery.request.as_deref() {
             None => "it resumes at the next request or link".to_owned(),
             Some(request) => {

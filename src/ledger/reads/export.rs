@@ -126,7 +126,7 @@ impl User {
     fn export(&self, campaigns: &Campaigns, at: LedgerTime, version: Version) -> UserState {
         let profile = self.profile.as_deref().cloned().unwrap_or_default();
         let contents =
-            self.replay.iter().filter(|delivery| delivery.device().is_none() && !delivery.is_test).map(|delivery| &delivery.content);
+            self.buffer.iter().filter(|delivery| delivery.device().is_none() && !delivery.is_test).map(|delivery| &delivery.content);
         let contents = contents.chain(self.spreads.iter().map(|spread| &spread.content));
         UserState {
             merged_into: self.merged_into().cloned(),

@@ -89,7 +89,7 @@ impl Ledger {
     /// Returns the user with pending campaign changes applied, so that reads do not depend on the sweep's progress.
     pub(super) fn user_with_campaign_changes(&self, id: &UserId) -> Option<Cow<'_, User>> {
         let user = self.known(id)?;
-        if !user.has_outdated_copies(&self.campaigns, self.settings.window_length) {
+        if !user.has_outdated_deliveries(&self.campaigns, self.settings.window_length) {
             return Some(user);
         }
         let mut user = user.into_owned();

@@ -48,7 +48,7 @@ impl User {
     fn exists_outside_lists(&self) -> bool {
         let Some(profile) = self.profile.as_deref().filter(|profile| !profile.listed.is_empty()) else { return !self.is_forgotten() };
         let has_connected = !self.devices.is_empty()
-            || self.replay.iter().any(|delivery| delivery.is_seen())
+            || self.buffer.iter().any(|delivery| delivery.is_seen())
             || self.settled.iter().any(|record| is_done(record.state));
         has_connected || !Profile { listed: Vec::new(), ..profile.clone() }.is_empty()
     }

@@ -76,7 +76,7 @@ impl User {
         let waits = |delivery: &Delivery| {
             delivery.is_waiting(at) || delivery.waits_for_request() || self.cap_wait(campaigns, delivery, at, version).is_some()
         };
-        self.replay.iter().all(|delivery| delivery.holders().is_empty() && waits(delivery))
+        self.buffer.iter().all(|delivery| delivery.holders().is_empty() && waits(delivery))
     }
 }
 

@@ -103,7 +103,7 @@ impl Ledger {
     #[must_use]
     pub fn held_by_cap(&self, campaign: &EngagementId, at: LedgerTime) -> u64 {
         let is_held = |user: &User| {
-            user.replay
+            user.buffer
                 .of(campaign)
                 .any(|delivery| delivery.needs_turn() && user.cap_wait(&self.campaigns, delivery, at, self.settings.version).is_some())
         };

@@ -55,7 +55,7 @@ impl User {
         of_open: impl Fn(&Content) -> bool,
     ) -> Vec<DeliveryView> {
         let settled = self.settled.iter().filter(|record| of_settled(record)).map(|record| settled_view(record, campaigns));
-        let open = self.replay.iter().filter(|delivery| !delivery.is_test && of_open(&delivery.content));
+        let open = self.buffer.iter().filter(|delivery| !delivery.is_test && of_open(&delivery.content));
         let open = open.map(|delivery| DeliveryView {
             waits: self.waits(campaigns, delivery, at, version),
             variant: campaigns.variant_id(&delivery.id(), delivery.arm),

@@ -7,11 +7,11 @@ use crate::ledger::model::time::{LedgerTime, NEVER};
 
 /// An index of users by next due time. It contains hot users, and the earliest user of each cold chunk.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Expiry {
+pub(crate) struct DueIndex {
     due: BTreeSet<(LedgerTime, UserId)>,
 }
 
-/// Changes to the [`Expiry`] index caused by packing or loading cold users.
+/// Changes to the [`DueIndex`] index caused by packing or loading cold users.
 #[derive(Debug, Default)]
 pub(crate) struct Dues {
     pub over: Vec<(LedgerTime, UserId)>,
@@ -19,7 +19,7 @@ pub(crate) struct Dues {
     pub new: Vec<(LedgerTime, UserId)>,
 }
 
-impl Expiry {
+impl DueIndex {
     pub fn follow(&mut self, dues: Option<Dues>) {
         let Some(Dues { over, new }) = dues else { return };
         for due in &over {

@@ -505,7 +505,7 @@ impl Restore {
 
     fn take_user(&mut self, id: &UserId, mut user: User) {
         user.share_contents(&mut self.recent, &self.ledger.campaigns);
-        user.replay.count_copies();
+        user.buffer.count_campaigns();
         user.settled.recompute_due(self.ledger.settings.window_carry);
         if mutant!(SnapshotForgetsCarried) {
             user.settled.recompute_due(Millis(0));
@@ -563,7 +563,7 @@ impl User {
 
     /// Makes equal contents share one allocation.
     fn share_contents(&mut self, recent: &mut RecentContents, campaigns: &Campaigns) {
-        let deliveries = self.replay.iter_mut().map(|delivery| &mut delivery.content);
+        let deliveries = self.buffer.iter_mut().map(|delivery| &mut delivery.content);
         for content in deliveries.chain(self.spreads.iter_mut().map(|spread| &mut spread.content)) {
             *content = campaigns.share(content).unwrap_or_else(|| recent.share(content.clone()));
         }

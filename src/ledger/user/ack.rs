@@ -22,7 +22,7 @@ impl User {
 
     fn ack_resolved(&mut self, context: &mut Context<'_>, by: &By, ack: &Ack) -> AckReply {
         let (device, key) = (&by.device, ack.key());
-        let open = self.replay.find(&key, device);
+        let open = self.buffer.find(&key, device);
         let checks_sign_out = !ack.is_dismiss || open.is_some() || context.settings.version.dismiss_checks_sign_out_first();
         if checks_sign_out && by.issued_at > 0 && self.is_signed_out(by.issued_at) {
             return AckReply::SignedOut { id: key.id, window: key.window };
@@ -33,7 +33,7 @@ impl User {
         let Some(index) = open else {
             return self.ack_settled(context, device, ack);
         };
-        let delivery = self.replay.get(index);
+        let delivery = self.buffer.get(index);
         let steps = delivery.content.steps();
         let Some(step) = u8::try_from(ack.step).ok().filter(|step| *step <= steps) else {
             return AckReply::OutOfRange { id: key.id, window: key.window, steps };
@@ -47,7 +47,7 @@ impl User {
         if let Some(data) = ack.data.as_ref().and_then(|data| self.with_missing_ticks(context, delivery, Some(data))) {
             let reply = self.ack_resolved(context, by, &Ack { data: Some(data), ..ack.clone() });
             // The sender lacks some of the ticks too.
-            if let Some(index) = self.replay.find(&key, device) {
+            if let Some(index) = self.buffer.find(&key, device) {
                 self.share_ticks(context, index);
             }
             return reply;
@@ -61,7 +61,7 @@ impl User {
 
     fn advance(&mut self, context: &mut Context<'_>, index: usize, by: &By, ack: &Ack, step: u8) -> Confirm {
         let device = &by.device;
-        let delivery = self.replay.get_mut(index);
+        let delivery = self.buffer.get_mut(index);
         let (state_before, step_before, was_seen) = (delivery.state, delivery.step, delivery.is_seen());
         let is_different = ack.data.as_ref() != delivery.data();
         let has_data = delivery.accept_data(context, device, ack, step);
@@ -97,7 +97,7 @@ impl User {
         // A snoozed delivery already counts as seen, and the group's spacing started then.
         if !was_seen {
             self.record_shown(context, index, device);
-            self.count_shown(context, content.campaign(), self.replay.get(index).arm);
+            self.count_shown(context, content.campaign(), self.buffer.get(index).arm);
         }
         if state != state_before && content.campaign().is_some() {
             self.reevaluate_follow_ups(context.campaigns, &ack.id);
@@ -107,7 +107,7 @@ impl User {
             self.settle(context, index, Ending { has_new_data: has_data && is_different, ..Ending::by_user(state, by) });
         } else if step > step_before || has_data {
             if is_changed {
-                self.record_progress(context, self.replay.get(index), Cause::User);
+                self.record_progress(context, self.buffer.get(index), Cause::User);
             }
             self.send_progress(context, index, Some(by));
         }
@@ -115,7 +115,7 @@ impl User {
     }
 
     pub(crate) fn send_progress(&self, context: &mut Context<'_>, index: usize, by: Option<&By>) {
-        let delivery = self.replay.get(index);
+        let delivery = self.buffer.get(index);
         for holder in delivery.holders() {
             if let Some(connection) = self.devices.connection_to_notify(&holder.device, by) {
                 let (id, window, step, data) = (delivery.id(), delivery.window, u32::from(delivery.step), delivery.data().cloned());

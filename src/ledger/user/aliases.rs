@@ -44,7 +44,7 @@ impl User {
     pub(crate) fn drop_unused_aliases(&mut self, id: &EngagementId) {
         if let Some(profile) = self.profile.as_mut().filter(|profile| !profile.key_aliases.is_empty())
             && self.settled.of(id).next().is_none()
-            && self.replay.of(id).next().is_none()
+            && self.buffer.of(id).next().is_none()
             && !self.spreads.iter().any(|spread| spread.is_of(id))
         {
             profile.key_aliases.retain(|alias| alias.id != *id);
@@ -67,7 +67,7 @@ impl User {
         for now in alias_chain(keys, id, window) {
             let key = Key { id: id.clone(), window: now };
             let record = self.settled.find(&key, device);
-            if self.replay.find(&key, device).is_some() || record.as_ref().is_some_and(|record| is_final(context, record)) {
+            if self.buffer.find(&key, device).is_some() || record.as_ref().is_some_and(|record| is_final(context, record)) {
                 return Some(now);
             }
             ended = ended.or(record.map(|_| now));

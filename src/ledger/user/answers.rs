@@ -189,7 +189,7 @@ impl User {
             campaign_delivery,
             ..record
         };
-        self.remember(&record, context);
+        self.store_record(&record, context);
         self.count_shown(context, campaign_delivery.map(|past| past.campaign_number), record.arm);
         self.remember_answers(context, &record, Some(data), revision);
         record

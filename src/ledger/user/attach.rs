@@ -56,7 +56,7 @@ impl User {
         self.expand_spreads(context);
         send_window_if_stale(context, attach, window);
         self.reconcile_screen(context, attach, arrival);
-        self.fill(context);
+        self.make_offers(context);
         if !matches!(attach.greeting, Greeting::Again { is_caught_up: true, .. }) {
             context.send(attach.connection, Action::CaughtUp);
         }

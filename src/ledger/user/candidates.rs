@@ -36,8 +36,8 @@ impl User {
             .map(|device| Candidate {
                 device: device.id.clone(),
                 connection: device.connection,
-                free_slots: (usize::from(device.max_in_flight) + 1).saturating_sub(self.replay.held_count(&device.id)),
-                awaited_count: self.replay.iter().filter(|delivery| delivery.waiting_requester() == Some(&device.id)).count(),
+                free_slots: (usize::from(device.max_in_flight) + 1).saturating_sub(self.buffer.held_count(&device.id)),
+                awaited_count: self.buffer.iter().filter(|delivery| delivery.waiting_requester() == Some(&device.id)).count(),
             })
             .collect()
     }

@@ -13,8 +13,8 @@ use crate::ledger::model::ids::{ConnectionId, DeviceId};
 impl User {
     /// Applies a request to defer or resume. Ignored unless the device is a holder and attached through `connection`.
     pub fn defer(&mut self, context: &mut Context<'_>, device: &DeviceId, connection: ConnectionId, defer: &Defer) {
-        let Some(index) = self.replay.find(&defer.key(), device) else { return };
-        let delivery = self.replay.get(index);
+        let Some(index) = self.buffer.find(&defer.key(), device) else { return };
+        let delivery = self.buffer.get(index);
         let Some(holder) = delivery.holders().iter().find(|holder| holder.device == *device) else { return };
         if self.devices.connection_of(device) != Some(connection) {
             return;
@@ -28,15 +28,15 @@ impl User {
         if !matches!(deferral, Some(Deferral::Ready(_))) {
             context.send(connection, Action::Grant { id: delivery.id(), window: delivery.window, request: defer.request });
         }
-        let delivery = self.replay.get_mut(index);
+        let delivery = self.buffer.get_mut(index);
         delivery.set_deferral(device, deferral);
         delivery.report_missing(context, defer.missing_step);
     }
 
     /// Grants the delivery's pending requests to resume, if it may resume.
     pub fn grant(&mut self, context: &mut Context<'_>, index: usize) {
-        while let Some((device, connection, request)) = self.next_grant(context, self.replay.get(index)) {
-            let delivery = self.replay.get_mut(index);
+        while let Some((device, connection, request)) = self.next_grant(context, self.buffer.get(index)) {
+            let delivery = self.buffer.get_mut(index);
             delivery.set_deferral(&device, None);
             context.send(connection, Action::Grant { id: delivery.id(), window: delivery.window, request });
         }
@@ -45,7 +45,7 @@ impl User {
     /// Returns an attached holder that may resume the delivery now, with its connection and request number.
     pub fn next_grant(&self, context: &Context<'_>, delivery: &Delivery) -> Option<(DeviceId, ConnectionId, u32)> {
         let ready = delivery.holders().iter().find_map(|holder| {
-            let request = holder.pending_request()?;
+            let request = holder.awaited_grant()?;
             Some((holder.device.clone(), self.devices.connection_of(&holder.device)?, request))
         });
         ready.filter(|(device, ..)| self.may_resume(context, &delivery.for_device(device)))

@@ -24,7 +24,7 @@ impl User {
     /// showing anything is removed immediately.
     fn lose_device(&mut self, context: &Context<'_>, device: &DeviceId) {
         let is_over_limit = self.devices.len() > context.settings.devices_max as usize;
-        if is_over_limit && !self.replay.is_shown_on(device) {
+        if is_over_limit && !self.buffer.is_shown_on(device) {
             return self.devices.remove(device);
         }
         if let Some(device) = self.devices.get_mut(device) {
@@ -50,7 +50,7 @@ impl User {
     /// Removes a device and releases its deliveries.
     pub fn drop_device(&mut self, device: &DeviceId) {
         self.devices.remove(device);
-        self.replay.release(device);
+        self.buffer.release(device);
     }
 
     /// Updates a device's visibility. Ignored unless `connection` is its attached connection.

@@ -13,7 +13,7 @@ use crate::ledger::responses::Cause;
 impl User {
     /// Applies a dismissal, which settles or snoozes the delivery.
     pub(crate) fn dismiss(&mut self, context: &mut Context<'_>, index: usize, by: &By, ack: &Ack, step: u8) -> Confirm {
-        let delivery = self.replay.get_mut(index);
+        let delivery = self.buffer.get_mut(index);
         delivery.clear_missing(context);
         let is_different = ack.data.as_ref() != delivery.data();
         let is_changed = is_different || step > delivery.data_step();
@@ -21,17 +21,17 @@ impl User {
             let (campaign, window) = (delivery.content.campaign(), delivery.window);
             self.count_once(context, campaign, window);
             let cause = if is_different { Cause::User } else { context.closing_cause() };
-            self.record_progress(context, self.replay.get(index), cause);
+            self.record_progress(context, self.buffer.get(index), cause);
         }
-        if !self.replay.get(index).is_seen() {
-            let content = self.replay.get(index).content.clone();
+        if !self.buffer.get(index).is_seen() {
+            let content = self.buffer.get(index).content.clone();
             // A dismissal implies that the user saw the delivery.
             context.campaigns.count(&content, |totals| totals.shown += i64::from(context.settings.version.dismiss_counts_as_seen()));
             self.record_shown(context, index, &by.device);
-            self.count_shown(context, content.campaign(), self.replay.get(index).arm);
+            self.count_shown(context, content.campaign(), self.buffer.get(index).arm);
         }
-        let delivery = self.replay.get(index);
-        match delivery.content.snooze().filter(|_| !self.is_replay(context, delivery)) {
+        let delivery = self.buffer.get(index);
+        match delivery.content.snooze().filter(|_| !self.is_requested_again(context, delivery)) {
             None => {
                 let mut reply = confirm(context, delivery, State::Dismissed, ack);
                 reply.yours = true;
@@ -42,11 +42,11 @@ impl User {
                 let (reply, is_snoozed) = (confirm(context, delivery, delivery.state, ack), delivery.is_waiting(context.at));
                 if context.settings.version.snooze_cancels_unseen() {
                     // A snooze implies that the user saw the delivery, even without an ack.
-                    self.replay.get_mut(index).unseen_at = LedgerTime(0);
+                    self.buffer.get_mut(index).unseen_at = LedgerTime(0);
                 }
                 // A repeated dismissal does not extend the snooze.
                 if !is_snoozed {
-                    let delivery = self.replay.get_mut(index);
+                    let delivery = self.buffer.get_mut(index);
                     delivery.waits_until = context.at.plus(span);
                     delivery.end_request();
                     delivery.was_snoozed = context.settings.version.dismiss_counts_as_seen();
@@ -59,7 +59,7 @@ impl User {
 
     /// Releases all holders of a snoozed delivery, and sends a withdraw to all but the sender of the snooze.
     fn release_snoozed(&mut self, context: &mut Context<'_>, index: usize, by: &By) {
-        let delivery = self.replay.get_mut(index);
+        let delivery = self.buffer.get_mut(index);
         let (id, window) = (delivery.id(), delivery.window);
         for holder in delivery.holders().to_vec() {
             match self.devices.connection_to_notify(&holder.device, Some(by)) {

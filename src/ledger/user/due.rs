@@ -13,7 +13,7 @@ use crate::ledger::model::time::{LedgerTime, Millis, NEVER};
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 
 impl User {
-    /// Runs all work that is due at the context's time. Makes no offers; the caller runs `fill` afterwards.
+    /// Runs all work that is due at the context's time. Makes no offers; the caller runs `make_offers` afterwards.
     pub fn pass_time(&mut self, context: &mut Context<'_>) {
         let at = context.at;
         let is_over = |lease: Option<LedgerTime>| lease.is_some_and(|until| until <= at);
@@ -29,8 +29,8 @@ impl User {
             let message_ends_at = || context.campaigns.message_ends_at(&delivery.content, context.settings.version);
             user.ends_at(delivery, context.settings) <= at || delivery.is_overdue(at) && message_ends_at().is_some_and(|end| end <= at)
         };
-        while let Some(index) = self.replay.position(|delivery| has_ended(self, context, delivery) && !is_exempt(delivery)) {
-            let reason = self.expiry_reason(context, self.replay.get(index));
+        while let Some(index) = self.buffer.position(|delivery| has_ended(self, context, delivery) && !is_exempt(delivery)) {
+            let reason = self.expiry_reason(context, self.buffer.get(index));
             self.settle(context, index, Ending::because(State::Expired, reason));
         }
         self.end_spreads(context);
@@ -47,7 +47,7 @@ impl User {
             self.keep_followed_results(context);
             let extended = self.extended_records(context);
             self.settled.forget(at, context.settings.window_carry);
-            extended.iter().for_each(|record| self.remember(record, context));
+            extended.iter().for_each(|record| self.store_record(record, context));
             // A campaign that repeats in each window may be due again.
             self.evaluated_change.invalidate();
         }
@@ -77,10 +77,10 @@ impl User {
     fn report_unseen(&mut self, context: &mut Context<'_>) {
         let at = context.at;
         let is_due = |delivery: &Delivery| delivery.unseen_at > LedgerTime(0) && delivery.unseen_at <= at;
-        while let Some(index) = self.replay.position(is_due) {
-            let delivery = self.replay.get(index);
+        while let Some(index) = self.buffer.position(is_due) {
+            let delivery = self.buffer.get(index);
             if let Some(later) = unseen_after_start(context, delivery).filter(|later| *later > at) {
-                self.replay.get_mut(index).unseen_at = later;
+                self.buffer.get_mut(index).unseen_at = later;
                 continue;
             }
             let is_blocked =
@@ -93,7 +93,7 @@ impl User {
             }
             // Resuming a campaign does not visit offline users, so schedule another check.
             let later = at.plus(delivery.content.unseen_after().unwrap_or_default().max(UNSEEN_RECHECK_MIN));
-            self.replay.get_mut(index).unseen_at = if is_unseen && may_be_offered_later { later } else { LedgerTime(0) };
+            self.buffer.get_mut(index).unseen_at = if is_unseen && may_be_offered_later { later } else { LedgerTime(0) };
         }
     }
 
@@ -103,11 +103,11 @@ impl User {
             // Check suspended timers even without a group, because an edit may have removed the group.
             delivery.unseen_at == NEVER || delivery.unseen_at > LedgerTime(0) && delivery.content.group_bytes().is_some()
         };
-        if !context.settings.version.unseen_waits_while_blocked() || !self.replay.iter().any(is_timed) || mutant!(UnseenWhileKeptBack) {
+        if !context.settings.version.unseen_waits_while_blocked() || !self.buffer.iter().any(is_timed) || mutant!(UnseenWhileKeptBack) {
             return;
         }
-        for index in 0..self.replay.len() {
-            let delivery = self.replay.get(index);
+        for index in 0..self.buffer.len() {
+            let delivery = self.buffer.get(index);
             let Some(span) = delivery.content.unseen_after().filter(|_| is_timed(delivery)) else { continue };
             let is_held_back = delivery.needs_turn() && self.group_wait(delivery, context.at).is_some();
             let unseen_at = match (is_held_back, delivery.unseen_at) {
@@ -115,7 +115,7 @@ impl User {
                 (false, NEVER) => context.at.max(delivery.waits_until).plus(span),
                 (false, unseen_at) => unseen_at,
             };
-            self.replay.get_mut(index).unseen_at = unseen_at;
+            self.buffer.get_mut(index).unseen_at = unseen_at;
         }
     }
 
@@ -165,17 +165,17 @@ impl User {
     /// Returns the next due time, given that all work up to `at` is done.
     pub fn next_due(&self, at: LedgerTime, settings: &Settings) -> Option<LedgerTime> {
         let leases = self.devices.iter().filter_map(|device| device.lease_until);
-        let expiries = self.replay.iter().map(|delivery| self.ends_at(delivery, settings));
-        let waits = self.replay.iter().map(|delivery| delivery.waits_until).filter(|until| *until > at);
+        let expiries = self.buffer.iter().map(|delivery| self.ends_at(delivery, settings));
+        let waits = self.buffer.iter().map(|delivery| delivery.waits_until).filter(|until| *until > at);
         let spreads = self.spreads.iter().map(|spread| if spread.ended.is_some() { spread.closes_at } else { spread.expires_at });
         let window = self.window.map(|window| window.closes_at);
-        let unseen = self.replay.iter().map(|delivery| delivery.unseen_at).filter(|at| *at > LedgerTime(0));
+        let unseen = self.buffer.iter().map(|delivery| delivery.unseen_at).filter(|at| *at > LedgerTime(0));
         let spaced =
-            self.replay.iter().filter(|delivery| delivery.content.spacing().is_some()).filter_map(|delivery| self.spaced_until(delivery));
+            self.buffer.iter().filter(|delivery| delivery.content.spacing().is_some()).filter_map(|delivery| self.spaced_until(delivery));
         let repeat = Some(self.next_repeat_at).filter(|repeat_at| *repeat_at > at && self.may_get_campaigns());
         let profile = self.profile.as_ref().and_then(|profile| profile.next_due());
         let profile = profile.into_iter().chain(self.merge_wait_until(settings).filter(|until| *until > at));
-        let requests = self.replay.iter().filter_map(|delivery| delivery.request.as_ref()?.lapses_at);
+        let requests = self.buffer.iter().filter_map(|delivery| delivery.request.as_ref()?.lapses_at);
         let waits = waits.chain(requests).chain(repeat).chain(unseen).chain(spaced.filter(|until| *until > at)).chain(profile);
         leases.chain(expiries).chain(waits).chain(spreads).chain(window).chain(self.settled.forget_due()).min()
     }

@@ -29,7 +29,7 @@ impl User {
     pub fn is_group_on_screen(&self, delivery: &Delivery) -> bool {
         let Some(group) = delivery.content.group_bytes().filter(|_| !delivery.is_exempt()) else { return false };
         let is_other = |other: &Delivery| other.sequence != delivery.sequence && other.content.group_bytes() == Some(group);
-        self.replay.iter().any(|other| other.may_be_on_screen() && is_other(other))
+        self.buffer.iter().any(|other| other.may_be_on_screen() && is_other(other))
     }
 
     /// Returns when the spacing interval ends. Spacing no longer applies once the user has seen the delivery.
@@ -43,7 +43,7 @@ impl User {
     /// Records that the user saw a delivery for the first time, which starts the spacing interval of its group,
     /// counts towards the cap and resets its trigger.
     pub fn record_shown(&mut self, context: &Context<'_>, index: usize, device: &DeviceId) {
-        let delivery = self.replay.get(index);
+        let delivery = self.buffer.get(index);
         let (content, published_at, is_exempt) = (delivery.content.clone(), delivery.published_at, delivery.for_device(device).is_exempt());
         if context.keeps_ticks_of(delivery) {
             // It can store the ticks of its offer now.

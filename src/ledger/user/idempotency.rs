@@ -38,7 +38,7 @@ impl User {
             let is_per_device = engagement.scope == Scope::Device && delivery.device().is_some();
             is_per_device && delivery.is_overdue(context.at) && context.settings.version.publish_ignores_overdue_deliveries()
         };
-        if let Some(delivery) = self.replay.of(id).find(|delivery| !is_over(delivery)) {
+        if let Some(delivery) = self.buffer.of(id).find(|delivery| !is_over(delivery)) {
             let Delivery { window, closes_at, state, step, .. } = *delivery;
             let content = delivery.content.clone();
             return Some(MatchedDelivery {
@@ -65,7 +65,7 @@ impl User {
     /// else of the spread itself.
     fn spread_progress(&self, spread: &Spread) -> (State, u32) {
         let id = spread.id();
-        let live = self.replay.of(&id).filter(|delivery| delivery.window == spread.window).map(|d| (d.state, u32::from(d.step)));
+        let live = self.buffer.of(&id).filter(|delivery| delivery.window == spread.window).map(|d| (d.state, u32::from(d.step)));
         let settled = self.settled.of(&id).filter(|record| record.window == spread.window);
         let first = settled.min_by_key(|record| record.times.settled_at).map(|record| (record.state, u32::from(record.step)));
         let own = || (spread.ended.map_or(State::Queued, |(state, _)| state), 0);

@@ -13,17 +13,17 @@ use crate::ledger::outcomes::outcome::Reason;
 impl User {
     /// Counts unsettled direct publishes: deliveries in the replay buffer, and spreads that wait for a first device.
     pub fn buffered_count(&self) -> u64 {
-        (self.replay.len() - self.replay.copies_count()) as u64 + self.spreads.iter().filter(|spread| spread.is_waiting()).count() as u64
+        (self.buffer.len() - self.buffer.campaign_count()) as u64 + self.spreads.iter().filter(|spread| spread.is_waiting()).count() as u64
     }
 
     /// Returns the size of the unsettled direct publishes, including spreads that more devices may still receive.
     pub fn buffered_bytes(&self) -> u64 {
-        self.replay.bytes() + self.spreads.iter().map(Spread::bytes).sum::<u64>()
+        self.buffer.bytes() + self.spreads.iter().map(Spread::bytes).sum::<u64>()
     }
 
     /// Counts the deliveries that are subject to the record limit.
     pub fn records_count(&self, version: Version) -> usize {
-        self.replay.len() + self.settled.len() + self.spreads.len() - self.uncounted(version)
+        self.buffer.len() + self.settled.len() + self.spreads.len() - self.uncounted(version)
     }
 
     fn uncounted(&self, version: Version) -> usize {
@@ -57,11 +57,11 @@ impl User {
         if limits.overflow == Overflow::Reject {
             return Err(full);
         }
-        let droppable: Vec<u64> = self.replay.iter().filter(|delivery| delivery.is_droppable()).map(Delivery::bytes).collect();
+        let droppable: Vec<u64> = self.buffer.iter().filter(|delivery| delivery.is_droppable()).map(Delivery::bytes).collect();
         // Deliveries on screen are never dropped. Drop nothing if dropping all the others would not be enough.
         fits(self.buffered_count() - droppable.len() as u64, self.buffered_bytes() - droppable.iter().sum::<u64>())?;
         while fits(self.buffered_count(), self.buffered_bytes()).is_err() {
-            let oldest = self.replay.oldest_unheld().expect("the delivery fits once all unheld deliveries are dropped");
+            let oldest = self.buffer.oldest_unheld().expect("the delivery fits once all unheld deliveries are dropped");
             self.settle(context, oldest, Ending::because(State::Dropped, Reason::BufferFull));
         }
         Ok(())
@@ -71,7 +71,7 @@ impl User {
         let Settings { version, records_max, window_carry, .. } = *context.settings;
         let records_max = records_max as usize;
         if self.records_count(version) >= records_max {
-            let others = self.replay.len() + self.spreads.len();
+            let others = self.buffer.len() + self.spreads.len();
             let settled_max = (records_max + self.uncounted(version)).saturating_sub(others + 1);
             self.settled.make_room(settled_max, context.at, window_carry);
         }
@@ -86,9 +86,9 @@ impl User {
             self.reserve_buffer_space(context, delivery.bytes(), limits)
         };
         let (sequence, device) = (delivery.sequence, delivery.device().cloned());
-        self.replay.insert(delivery);
+        self.buffer.insert(delivery);
         if reserved.is_err() {
-            let index = self.replay.position(|delivery| delivery.sequence == sequence && delivery.device() == device.as_ref());
+            let index = self.buffer.position(|delivery| delivery.sequence == sequence && delivery.device() == device.as_ref());
             let index = index.expect("the delivery was just inserted");
             self.settle(context, index, Ending::because(State::Dropped, Reason::BufferFull));
         }

@@ -17,16 +17,16 @@ impl User {
     ///
     /// It first creates campaign and per-device deliveries, and withdraws offers from ineligible users and hidden
     /// devices.
-    pub fn fill(&mut self, context: &mut Context<'_>) {
+    pub fn make_offers(&mut self, context: &mut Context<'_>) {
         while self.fill_once(context) {}
-        if self.replay.copies_count() > 0 {
+        if self.buffer.campaign_count() > 0 {
             self.schedule_campaign_timers(context);
         }
     }
 
     /// Returns whether a campaign that a follow-up tests changed its state, so that another pass is needed.
     fn fill_once(&mut self, context: &mut Context<'_>) -> bool {
-        if self.replay.copies_count() > 0 {
+        if self.buffer.campaign_count() > 0 {
             if !self.evaluated_change.is_complete_at(context.campaigns.changes()) {
                 self.tick_checklists(context);
             }
@@ -37,7 +37,7 @@ impl User {
         self.withdraw_ineligible(context);
         self.move_from_hidden(context);
         // Fast path: usually every open delivery already has its holder.
-        if !self.replay.iter().any(|delivery| delivery.may_be_offered() || delivery.has_pending_request()) {
+        if !self.buffer.iter().any(|delivery| delivery.may_be_offered() || delivery.awaits_grant()) {
             return false;
         }
         let mut candidates = self.candidates();
@@ -45,9 +45,9 @@ impl User {
             return false;
         }
         let (mut index, mut is_history_changed) = (0, false);
-        while index < self.replay.len() {
+        while index < self.buffer.len() {
             self.grant(context, index);
-            let delivery = self.replay.get(index);
+            let delivery = self.buffer.get(index);
             let candidate = self.find_candidate(&candidates, delivery, context).map(|found| &mut candidates[found]);
             let has_reached_max_offers =
                 candidate.as_ref().is_some_and(|found| delivery.for_device(&found.device).has_reached_max_offers());
@@ -73,13 +73,13 @@ impl User {
 
     fn offer(&mut self, context: &mut Context<'_>, index: usize, candidate: &Candidate) {
         self.switch_to_winner(context, index);
-        let delivery = self.replay.get_mut(index);
+        let delivery = self.buffer.get_mut(index);
         let is_first = delivery.state == State::Queued;
         if is_first {
             context.campaigns.count(&delivery.content, |totals| totals.moved(State::Queued, State::Offered));
         }
         delivery.offer_to(&candidate.device);
-        let delivery = self.replay.get(index);
+        let delivery = self.buffer.get(index);
         if is_first || !context.settings.omits_repeated_offers {
             context.report(OutcomeKind::Offered, OutcomeSubject::delivery(delivery, Some(&candidate.device)));
         }
@@ -95,9 +95,9 @@ impl User {
 
     /// Withdraws single-holder deliveries from hidden devices once another device that can show them is visible.
     fn move_from_hidden(&mut self, context: &mut Context<'_>) {
-        for index in 0..self.replay.len() {
-            let Some(holder) = self.hidden_holder(self.replay.get(index), context) else { continue };
-            let (device, connection, delivery) = (holder.id.clone(), holder.connection, self.replay.get_mut(index));
+        for index in 0..self.buffer.len() {
+            let Some(holder) = self.hidden_holder(self.buffer.get(index), context) else { continue };
+            let (device, connection, delivery) = (holder.id.clone(), holder.connection, self.buffer.get_mut(index));
             if !mutant!(MovedWithoutWithdraw) {
                 let (id, window, at) = (delivery.id(), delivery.window, context.at);
                 context.send(connection, Action::Withdraw { id, window, reason: WithdrawReason::Moved, at });
@@ -118,7 +118,7 @@ impl User {
             for device in devices {
                 let spread = &self.spreads[index];
                 let id = spread.id();
-                let is_live = self.replay.of(&id).any(|delivery| delivery.device() == Some(&device));
+                let is_live = self.buffer.of(&id).any(|delivery| delivery.device() == Some(&device));
                 let carry = context.settings.window_carry;
                 let is_done = |record: Settled| record.times.is_blocking(context.at, carry) && record.device.as_ref() == Some(&device);
                 if is_live || self.settled.of(&id).any(is_done) {

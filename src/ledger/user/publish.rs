@@ -21,10 +21,10 @@ impl User {
             }
             let MatchedDelivery { window, state, step, closes_at, fingerprint, .. } = known;
             if mutant!(LastPublishWins)
-                && let Some(index) = self.replay.position(|delivery| delivery.is_of(&engagement.id))
+                && let Some(index) = self.buffer.position(|delivery| delivery.is_of(&engagement.id))
             {
-                let first = self.replay.remove(index);
-                self.replay.insert(Delivery { content: Content::of(engagement), ..first });
+                let first = self.buffer.remove(index);
+                self.buffer.insert(Delivery { content: Content::of(engagement), ..first });
             }
             return match fingerprint {
                 Some(first) if first != engagement.fingerprint => PublishReply::Different { window, state },
@@ -51,8 +51,8 @@ impl User {
         };
         self.insert(context, engagement, window, content);
         // Offer first, so that the reply has the delivery's current state.
-        self.fill(context);
-        let state = self.replay.of(&engagement.id).find(|delivery| delivery.window == window.id).map_or(State::Queued, |d| d.state);
+        self.make_offers(context);
+        let state = self.buffer.of(&engagement.id).find(|delivery| delivery.window == window.id).map_or(State::Queued, |d| d.state);
         PublishReply::Queued { window: window.id, state, closes_at: window.closes_at }
     }
 
@@ -72,7 +72,7 @@ impl User {
         };
         match engagement.scope {
             Scope::Device => self.spreads.push(spread),
-            Scope::User => self.replay.insert(spread.into_delivery()),
+            Scope::User => self.buffer.insert(spread.into_delivery()),
         }
     }
 

@@ -49,11 +49,11 @@ impl User {
         let is_earlier =
             |delivery: &Delivery| delivery.window != window && delivery.is_overdue(at) && version.publish_ignores_overdue_deliveries();
         let is_edited = |delivery: &Delivery| delivery.is_of(&engagement.id) && delivery.content != content && !is_earlier(delivery);
-        while let Some(index) = self.replay.position(is_edited) {
-            let mut delivery = self.replay.remove(index);
+        while let Some(index) = self.buffer.position(is_edited) {
+            let mut delivery = self.buffer.remove(index);
             delivery.replace_content(content.clone(), version);
             self.send_update(context, &mut delivery);
-            self.replay.insert(delivery);
+            self.buffer.insert(delivery);
         }
         Some(PublishReply::Updated { window, state, step, closes_at })
     }

@@ -25,7 +25,7 @@ enum ShownStep {
 impl User {
     /// Sends the connection whatever it needs to match the ledger.
     pub fn reconcile_screen(&mut self, context: &mut Context<'_>, attach: &Attach, arrival: Arrival) {
-        for delivery in self.replay.iter_mut() {
+        for delivery in self.buffer.iter_mut() {
             delivery.clear(&attach.device);
         }
         if arrival == Arrival::New {
@@ -44,12 +44,12 @@ impl User {
         if arrival != Arrival::New {
             self.resend_lost_offers(context, attach);
         }
-        self.replay.iter_mut().filter(|delivery| delivery.is_held_by(&attach.device)).for_each(Delivery::mark_content_sent);
+        self.buffer.iter_mut().filter(|delivery| delivery.is_held_by(&attach.device)).for_each(Delivery::mark_content_sent);
     }
 
     /// Releases the deliveries that the device held but no longer reports as open.
     fn release_unless_open(&mut self, attach: &Attach) {
-        for delivery in self.replay.iter_mut().filter(|delivery| !is_open(attach, delivery)) {
+        for delivery in self.buffer.iter_mut().filter(|delivery| !is_open(attach, delivery)) {
             delivery.release(&attach.device);
         }
     }
@@ -61,9 +61,9 @@ impl User {
     /// deliveries are released too, because a resent offer would bypass their group, and so are those whose window has
     /// closed, which may only stay on a screen, and those that the user is no longer eligible for.
     fn resend_lost_offers(&mut self, context: &mut Context<'_>, attach: &Attach) {
-        let mut held_count = self.replay.iter().filter(|delivery| delivery.is_held_by(&attach.device)).count();
-        for index in 0..self.replay.len() {
-            let delivery = self.replay.get(index);
+        let mut held_count = self.buffer.iter().filter(|delivery| delivery.is_held_by(&attach.device)).count();
+        for index in 0..self.buffer.len() {
+            let delivery = self.buffer.get(index);
             let Some(holder) = delivery.holders().iter().find(|holder| holder.device == attach.device) else { continue };
             if is_open(attach, delivery) && !mutant!(HeldIsOfferedAgain) {
                 continue;
@@ -75,10 +75,10 @@ impl User {
             let is_ineligible = self.is_ineligible_for(context, &own) || own.waits_for_request();
             if delivery.is_single_holder() && !may_show && !is_deferred {
                 // The device never showed it and may not now, so the offer passes to the next device.
-                self.replay.get_mut(index).undo_offer(&attach.device);
+                self.buffer.get_mut(index).undo_offer(&attach.device);
             } else if is_deferred || is_late || is_ineligible || holder.offer == 0 || held_count > usize::from(attach.max_in_flight) {
                 held_count -= 1;
-                self.replay.get_mut(index).release(&attach.device);
+                self.buffer.get_mut(index).release(&attach.device);
             } else {
                 context.send(attach.connection, self.offer_action(context, delivery, &attach.device, holder.offer));
             }
@@ -91,25 +91,25 @@ impl User {
         if self.is_outside_link(context, device, key) {
             return withdraw(context, attach.connection, key, WithdrawReason::Expired);
         }
-        let Some(index) = self.replay.find(key, device) else {
+        let Some(index) = self.buffer.find(key, device) else {
             let state = self.settled.find(key, device).map_or(State::Expired, |record| record.state);
             return withdraw(context, attach.connection, key, withdraw_reason(state));
         };
-        let delivery = self.replay.get(index);
+        let delivery = self.buffer.get(index);
         if delivery.is_held_by(device) {
             return send_progress_if_behind(context, attach, delivery, shown_step);
         }
         if !self.may_hold(context, attach, &delivery.for_device(device), DeviceFilter::of_delivery(delivery, context)) {
             let reason = delivery.release_reason(context);
             // This withdraw may be lost too, so the device counts as a former holder until it reattaches.
-            self.replay.get_mut(index).demote_holder(device);
+            self.buffer.get_mut(index).demote_holder(device);
             return withdraw(context, attach.connection, key, reason);
         }
         let is_moved = delivery.is_single_holder() && !delivery.holders().is_empty();
         if is_moved {
             self.withdraw_from_holders(context, index, key);
         }
-        let delivery = self.replay.get_mut(index);
+        let delivery = self.buffer.get_mut(index);
         delivery.hold(device, 0);
         let shown_step = if is_moved && shown_step == ShownStep::Unknown { ShownStep::Step(0) } else { shown_step };
         send_progress_if_behind(context, attach, delivery, shown_step);
@@ -117,7 +117,7 @@ impl User {
 
     /// Sends an update if the payload has a newer revision than the client's.
     fn send_update_if_behind(&self, context: &mut Context<'_>, attach: &Attach, key: &Key, client_revision: u64) {
-        let held = self.replay.find(key, &attach.device).map(|index| self.replay.get(index));
+        let held = self.buffer.find(key, &attach.device).map(|index| self.buffer.get(index));
         if let Some(delivery) = held.filter(|delivery| delivery.is_held_by(&attach.device) && delivery.content.revision() > client_revision)
         {
             context.send(attach.connection, self.update_of(context.campaigns, delivery));
@@ -152,11 +152,11 @@ impl User {
 
     /// Withdraws the delivery from its hidden holder, so that the attaching device can take it.
     fn withdraw_from_holders(&mut self, context: &mut Context<'_>, index: usize, key: &Key) {
-        for holder in self.replay.get(index).holders().to_vec() {
+        for holder in self.buffer.get(index).holders().to_vec() {
             if let Some(connection) = self.devices.connection_of(&holder.device) {
                 withdraw(context, connection, key, WithdrawReason::Moved);
             }
-            self.replay.get_mut(index).demote_holder(&holder.device);
+            self.buffer.get_mut(index).demote_holder(&holder.device);
         }
     }
 }

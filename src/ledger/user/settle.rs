@@ -12,19 +12,19 @@ use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 impl User {
     /// Settles a delivery: notifies its holders, reports the outcome and stores a record.
     pub fn settle(&mut self, context: &mut Context<'_>, index: usize, ending: Ending) {
-        let delivery = self.replay.remove(index);
-        self.end(context, &delivery, &ending);
+        let delivery = self.buffer.remove(index);
+        self.report_ending(context, &delivery, &ending);
         let record = delivery.to_settled(&ending, context);
         if delivery.is_test {
             return self.remember_test(&delivery, record);
         }
         let record = if delivery.is_on_demand() { self.rank_against_earlier(context, record) } else { record };
-        self.remember(&record, context);
+        self.store_record(&record, context);
         self.remember_answers(context, &record, delivery.data(), delivery.data_revision());
     }
 
     /// Notifies the holders and reports the outcome of a delivery that is not in the replay buffer. Stores no record.
-    pub fn end(&mut self, context: &mut Context<'_>, delivery: &Delivery, ending: &Ending) {
+    pub fn report_ending(&mut self, context: &mut Context<'_>, delivery: &Delivery, ending: &Ending) {
         for holder in delivery.holders() {
             if let Some(connection) = self.devices.connection_to_notify(&holder.device, ending.by.as_ref()) {
                 let (id, window, at) = (delivery.id(), delivery.window, context.at);
@@ -59,7 +59,7 @@ impl User {
     }
 
     /// Stores the record of a settled delivery.
-    pub fn remember(&mut self, record: &Settled, context: &Context<'_>) {
+    pub fn store_record(&mut self, record: &Settled, context: &Context<'_>) {
         self.settled.insert(record, context.settings.window_carry);
         self.schedule_repeat(record, context.at);
     }

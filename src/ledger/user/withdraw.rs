@@ -24,8 +24,8 @@ impl User {
             }
         }
         let mut step = 0;
-        while let Some(index) = self.replay.position(|delivery| delivery.is_of(id)) {
-            step = step.max(u32::from(self.replay.get(index).step));
+        while let Some(index) = self.buffer.position(|delivery| delivery.is_of(id)) {
+            step = step.max(u32::from(self.buffer.get(index).step));
             self.settle(context, index, Ending::because(State::Withdrawn, Reason::Publisher));
             is_withdrawn = true;
         }
@@ -52,7 +52,7 @@ impl User {
                 had_ended = true;
             }
         }
-        while let Some(index) = self.replay.position(|delivery| delivery.is_of(id)) {
+        while let Some(index) = self.buffer.position(|delivery| delivery.is_of(id)) {
             self.settle(context, index, Ending::because(State::Withdrawn, Reason::Reset));
             is_reported = true;
         }
@@ -99,7 +99,7 @@ impl User {
             context.send(device.connection, Action::Close(CloseReason::Forgotten));
         }
         self.devices = Devices::default();
-        while !self.replay.is_empty() {
+        while !self.buffer.is_empty() {
             self.settle(context, 0, Ending::because(State::Dropped, Reason::UserForgotten));
         }
         for spread in self.spreads.drain(..).filter(|spread| spread.ended.is_none() && !spread.has_deliveries) {

@@ -9,7 +9,7 @@ use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
-use crate::ledger::storage::due_index::Expiry;
+use crate::ledger::storage::due_index::DueIndex;
 use crate::ledger::storage::snapshot::{UserExtension, encode};
 use crate::ledger::user::state::evaluated_change::EvaluatedChange;
 use crate::ledger::user::state::settled::{Settled, Times};
@@ -53,12 +53,12 @@ fn settled_user(number: u64) -> User {
 /// A store with its expiry index.
 struct Shard {
     store: Store,
-    expiry: Expiry,
+    expiry: DueIndex,
 }
 
 impl Shard {
     fn of(numbers: impl Iterator<Item = u64>) -> Shard {
-        let mut shard = Shard { store: Store::default(), expiry: Expiry::default() };
+        let mut shard = Shard { store: Store::default(), expiry: DueIndex::default() };
         for number in numbers {
             *shard.store.get_or_insert(&id(number)) = settled_user(number);
             shard.expiry.change(&id(number), None, settled_user(number).due);
@@ -96,7 +96,7 @@ impl Shard {
             let stored = self.store.get(&id(*number)).expect("the user is stored");
             assert_eq!(*stored.user(CARRY), settled_user(*number));
         }
-        let mut expected = Expiry::default();
+        let mut expected = DueIndex::default();
         expected.follow(Some(self.store.dues()));
         assert!(expected == self.expiry, "the expiry index matches the store");
         let first = numbers.iter().filter_map(|number| Some((settled_user(*number).due?, id(*number)))).min();

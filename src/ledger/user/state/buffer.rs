@@ -8,21 +8,21 @@ use crate::ledger::model::ids::{DeviceId, EngagementId};
 
 /// The unsettled deliveries of a user.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Replay {
+pub(crate) struct ReplayBuffer {
     /// Invariant: sorted by priority, highest first, then by sequence.
     deliveries: Vec<Delivery>,
     /// Invariant: the sum of the deliveries' bytes.
     bytes: u64,
     /// Derived count of the campaign deliveries.
     #[serde(skip)]
-    copies: usize,
+    campaign_count: usize,
 }
 
 fn order(delivery: &Delivery) -> (i16, u64) {
     (-i16::from(delivery.content.priority()), delivery.sequence)
 }
 
-impl Replay {
+impl ReplayBuffer {
     pub fn len(&self) -> usize {
         self.deliveries.len()
     }
@@ -36,13 +36,13 @@ impl Replay {
     }
 
     /// Returns the number of campaign deliveries.
-    pub fn copies_count(&self) -> usize {
-        self.copies
+    pub fn campaign_count(&self) -> usize {
+        self.campaign_count
     }
 
     /// Recomputes the number of campaign deliveries after deserialization.
-    pub fn count_copies(&mut self) {
-        self.copies = self.deliveries.iter().filter(|delivery| delivery.is_of_campaign()).count();
+    pub fn count_campaigns(&mut self) {
+        self.campaign_count = self.deliveries.iter().filter(|delivery| delivery.is_of_campaign()).count();
     }
 
     /// Returns the size of all ack data. It counts toward the shard's memory limit but not toward the buffer's.
@@ -82,7 +82,7 @@ impl Replay {
 
     pub fn insert(&mut self, delivery: Delivery) {
         self.bytes += delivery.bytes();
-        self.copies += usize::from(delivery.is_of_campaign());
+        self.campaign_count += usize::from(delivery.is_of_campaign());
         let index = self.deliveries.partition_point(|other| order(other) < order(&delivery));
         if self.deliveries.len() == self.deliveries.capacity() {
             // Grow slowly, because most buffers stay unchanged for a long time.
@@ -94,7 +94,7 @@ impl Replay {
     pub fn remove(&mut self, index: usize) -> Delivery {
         let delivery = self.deliveries.remove(index);
         self.bytes -= delivery.bytes();
-        self.copies -= usize::from(delivery.is_of_campaign());
+        self.campaign_count -= usize::from(delivery.is_of_campaign());
         // Most buffers are empty most of the time, so free unused capacity.
         if self.deliveries.capacity() > 4 + 2 * self.deliveries.len() || self.deliveries.is_empty() {
             self.deliveries.shrink_to_fit();

@@ -42,7 +42,7 @@ pub(crate) struct Delivery {
     /// The number of offers so far.
     pub offers: u32,
     /// `None` while all of its fields are empty.
-    pub links: Option<Box<DeviceLinks>>,
+    pub devices: Option<Box<DeviceState>>,
     /// When to report an `unseen` outcome. 0 if none was requested or it was already reported.
     #[serde(default)]
     pub unseen_at: LedgerTime,
@@ -94,7 +94,7 @@ impl_extensible!(
 
 /// The parts of a delivery that are needed only once a device is involved.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct DeviceLinks {
+pub(crate) struct DeviceState {
     /// Set for a delivery of [`Scope::Device`].
     device: Option<DeviceId>,
     /// The most recently confirmed data.
@@ -108,10 +108,10 @@ pub(crate) struct DeviceLinks {
     former: Vec<DeviceId>,
 }
 
-impl DeviceLinks {
-    /// Creates the links for a device-scoped delivery.
-    pub fn of(device: &DeviceId) -> DeviceLinks {
-        DeviceLinks { device: Some(device.clone()), ..DeviceLinks::default() }
+impl DeviceState {
+    /// Creates the state for a device-scoped delivery.
+    pub fn of(device: &DeviceId) -> DeviceState {
+        DeviceState { device: Some(device.clone()), ..DeviceState::default() }
     }
 }
 
@@ -130,7 +130,7 @@ impl_extensible!(Holder, released: 2, first: &'de str, as_released: |holder| hol
 
 impl Holder {
     /// Returns the number of the request to resume that waits for a grant.
-    pub fn pending_request(&self) -> Option<u32> {
+    pub fn awaited_grant(&self) -> Option<u32> {
         if let Some(Deferral::Ready(request)) = self.deferral { Some(request) } else { None }
     }
 }
@@ -193,21 +193,21 @@ impl Delivery {
 
     /// Returns the device of a device-scoped delivery.
     pub fn device(&self) -> Option<&DeviceId> {
-        self.links.as_ref()?.device.as_ref()
+        self.devices.as_ref()?.device.as_ref()
     }
 
     /// Returns the most recently confirmed data.
     pub fn data(&self) -> Option<&Payload> {
-        self.links.as_ref()?.data.as_ref()
+        self.devices.as_ref()?.data.as_ref()
     }
 
     pub fn holders(&self) -> &[Holder] {
-        self.links.as_ref().map_or(&[], |links| &links.holders)
+        self.devices.as_ref().map_or(&[], |devices| &devices.holders)
     }
 
     /// Returns the former holders, which may still show the delivery.
     pub fn former(&self) -> &[DeviceId] {
-        self.links.as_ref().map_or(&[], |links| &links.former)
+        self.devices.as_ref().map_or(&[], |devices| &devices.former)
     }
 
     /// Returns the size that counts toward the replay buffer's limit.
@@ -238,18 +238,18 @@ impl Delivery {
     }
 
     /// Returns whether any holder waits for a grant.
-    pub fn has_pending_request(&self) -> bool {
-        self.holders().iter().any(|holder| holder.pending_request().is_some())
+    pub fn awaits_grant(&self) -> bool {
+        self.holders().iter().any(|holder| holder.awaited_grant().is_some())
     }
 
     /// Returns whether the delivery needs an offer or a grant to appear, so that its group can hold it back.
     pub fn needs_turn(&self) -> bool {
-        self.holders().is_empty() || self.has_pending_request() && !self.may_be_on_screen()
+        self.holders().is_empty() || self.awaits_grant() && !self.may_be_on_screen()
     }
 
     /// Sets or clears the device's deferral. Has no effect unless the device is a holder.
     pub fn set_deferral(&mut self, device: &DeviceId, deferral: Option<Deferral>) {
-        let mut holders = self.links.iter_mut().flat_map(|links| links.holders.iter_mut());
+        let mut holders = self.devices.iter_mut().flat_map(|devices| devices.holders.iter_mut());
         if let Some(holder) = holders.find(|holder| holder.device == *device) {
             holder.deferral = deferral;
         }
@@ -363,23 +363,23 @@ impl Delivery {
 
     /// Makes the device a holder.
     pub fn hold(&mut self, device: &DeviceId, offer: u32) {
-        let links = self.links.get_or_insert_default();
-        links.former.retain(|former| former != device);
+        let devices = self.devices.get_or_insert_default();
+        devices.former.retain(|former| former != device);
         // Most deliveries have one holder, so do not allocate spare capacity.
-        links.holders.reserve_exact(1);
-        links.holders.push(Holder { device: device.clone(), offer, deferral: None });
+        devices.holders.reserve_exact(1);
+        devices.holders.push(Holder { device: device.clone(), offer, deferral: None });
     }
 
     /// Removes the device from the holders.
     pub fn release(&mut self, device: &DeviceId) {
-        self.update_links(|links| links.holders.retain(|holder| holder.device != *device));
+        self.update_device_state(|devices| devices.holders.retain(|holder| holder.device != *device));
     }
 
     /// Makes the device a former holder. The withdraw that it is sent may be lost.
     pub fn demote_holder(&mut self, device: &DeviceId) {
         self.release(device);
         if self.is_single_holder() && !self.former().contains(device) {
-            self.links.get_or_insert_default().former.push(device.clone());
+            self.devices.get_or_insert_default().former.push(device.clone());
         }
     }
 
@@ -387,21 +387,21 @@ impl Delivery {
     pub fn without_holders(&self, at: LedgerTime) -> Delivery {
         // The target's shard may run older rules, which cannot decode `corrections`.
         let mut delivery = Delivery { waits_until: self.waits_until.max(at), corrections: 0, ..self.clone() };
-        delivery.update_links(|links| (links.holders, links.former) = (Vec::new(), Vec::new()));
+        delivery.update_device_state(|devices| (devices.holders, devices.former) = (Vec::new(), Vec::new()));
         delivery
     }
 
     /// Removes the device from the former holders, after it has reattached or left.
     pub fn clear(&mut self, device: &DeviceId) {
-        self.update_links(|links| links.former.retain(|former| former != device));
+        self.update_device_state(|devices| devices.former.retain(|former| former != device));
     }
 
-    /// Changes the device links, if any, and frees them if they become empty.
-    fn update_links(&mut self, change: impl FnOnce(&mut DeviceLinks)) {
-        let Some(links) = &mut self.links else { return };
-        change(links);
-        if **links == DeviceLinks::default() {
-            self.links = None;
+    /// Changes the device state, if any, and frees it if it becomes empty.
+    fn update_device_state(&mut self, change: impl FnOnce(&mut DeviceState)) {
+        let Some(devices) = &mut self.devices else { return };
+        change(devices);
+        if **devices == DeviceState::default() {
+            self.devices = None;
         }
     }
 
@@ -464,12 +464,12 @@ impl Delivery {
 
     /// Replaces the user's answers.
     pub fn set_data(&mut self, data: &Payload) {
-        self.links.get_or_insert_default().data = Some(data.clone());
+        self.devices.get_or_insert_default().data = Some(data.clone());
     }
 
     pub fn clear_data(&mut self) {
         self.source = None;
-        self.links.iter_mut().for_each(|links| links.data = None);
+        self.devices.iter_mut().for_each(|devices| devices.data = None);
     }
 
     pub fn expiry_reason(&self) -> Reason {

@@ -18,7 +18,7 @@ mod device_names;
 
 use serde::{Deserialize, Serialize};
 
-use self::buffer::Replay;
+use self::buffer::ReplayBuffer;
 use self::device::Devices;
 use self::evaluated_change::EvaluatedChange;
 use self::profile::Profile;
@@ -37,7 +37,7 @@ use crate::ledger::model::window::Window;
 pub(crate) struct User {
     /// The session window, while one is open.
     pub window: Option<Window>,
-    pub replay: Replay,
+    pub buffer: ReplayBuffer,
     pub settled: SettledRecords,
     /// In publish order.
     pub spreads: Vec<Spread>,
@@ -74,13 +74,13 @@ const DEVICE_BYTES: u64 = 128;
 impl User {
     /// Returns whether the user has no state and can be removed.
     pub fn is_empty(&self) -> bool {
-        let has_nothing_open = self.replay.is_empty() && self.spreads.is_empty() && self.devices.is_empty();
+        let has_nothing_open = self.buffer.is_empty() && self.spreads.is_empty() && self.devices.is_empty();
         has_nothing_open && self.window.is_none() && self.settled.is_empty() && self.profile.is_none() && self.participations.is_empty()
     }
 
     /// Returns whether the user is erased: only a sign-out, or merged IDs that still have to be erased, remain.
     pub fn is_forgotten(&self) -> bool {
-        let has_data = !self.settled.is_empty() || !self.replay.is_empty() || !self.spreads.is_empty() || !self.devices.is_empty();
+        let has_data = !self.settled.is_empty() || !self.buffer.is_empty() || !self.spreads.is_empty() || !self.devices.is_empty();
         let is_otherwise_empty = |profile: &Profile| Profile { signed_out: None, merges: Vec::new(), ..profile.clone() }.is_empty();
         let has_merged = |profile: &Profile| profile.merges.iter().any(|merge| !merge.is_forgotten());
         !has_data
@@ -92,7 +92,7 @@ impl User {
     /// Returns whether the user can be packed as a cold user: nothing is open or pending, and there are few records.
     pub fn is_packable(&self) -> bool {
         const RECORDS_MAX: usize = 64;
-        let has_nothing_open = self.replay.is_empty() && self.spreads.is_empty() && self.devices.is_empty() && self.window.is_none();
+        let has_nothing_open = self.buffer.is_empty() && self.spreads.is_empty() && self.devices.is_empty() && self.window.is_none();
         let waits = self.profile.as_ref().is_some_and(|profile| !profile.listed.is_empty())
             || self.is_moving()
             || self.open_merges().next().is_some();
@@ -101,7 +101,7 @@ impl User {
 
     /// Returns the approximate memory use of the user when hot.
     pub fn bytes(&self) -> u64 {
-        let deliveries = self.replay.len() as u64 * DELIVERY_BYTES + self.replay.bytes() + self.replay.data_bytes();
+        let deliveries = self.buffer.len() as u64 * DELIVERY_BYTES + self.buffer.bytes() + self.buffer.data_bytes();
         let spreads = self.spreads.iter().map(|spread| DELIVERY_BYTES + spread.bytes()).sum::<u64>();
         let profile = self.profile.as_ref().map_or(0, |profile| profile.bytes());
         let devices = self.devices.iter().map(|device| DEVICE_BYTES + device.context.bytes() as u64).sum::<u64>();
@@ -122,7 +122,7 @@ impl User {
         }
         if let Some(profile) = &mut self.profile {
             // A visitor stays marked for as long as there is other state that has to expire.
-            let is_active = !self.devices.is_empty() || self.window.is_some() || !self.replay.is_empty() || !self.spreads.is_empty();
+            let is_active = !self.devices.is_empty() || self.window.is_some() || !self.buffer.is_empty() || !self.spreads.is_empty();
             let has_history = !self.settled.is_empty() || !self.participations.is_empty() || !profile.groups.is_empty();
             let needs_mark = is_active || has_history || !profile.listed.is_empty();
             profile.targeting.take_if(|targeting| targeting.is_empty() && !(needs_mark && targeting.visited_at.is_some()));

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::User;
 use crate::ledger::features::targeting::Targeting;
-use crate::ledger::merge::{Merge, Merged, Moved, REDIRECT_RETENTION, Stage};
+use crate::ledger::merge::{Merge, MergeItem, Merged, REDIRECT_RETENTION, Stage};
 use crate::ledger::model::command::Key;
 use crate::ledger::model::ids::{EngagementId, GroupName, UserId};
 use crate::ledger::model::limits::Settings;
@@ -86,7 +86,7 @@ impl Profile {
         const PROFILE_BYTES: u64 = 128;
         let lists = self.listed.len() * size_of::<Listing>() + self.groups.len() * size_of::<GroupShown>();
         let merges = self.merges.len() * size_of::<Merge>() + self.key_aliases.len() * size_of::<KeyAlias>();
-        let moving = self.merged.iter().flat_map(|merged| &merged.moving).flatten().map(Moved::bytes).sum::<usize>();
+        let moving = self.merged.iter().flat_map(|merged| &merged.moving).flatten().map(MergeItem::bytes).sum::<usize>();
         let keys = self.merged.iter().flat_map(|merged| &merged.visitor_keys).map(Vec::len).sum::<usize>() * size_of::<Key>();
         let targeting = self.targeting.as_deref().map_or(0, Targeting::bytes);
         PROFILE_BYTES + (lists + merges + moving + keys) as u64 + self.tags.as_ref().map_or(0, Tags::bytes) + targeting
@@ -179,7 +179,7 @@ impl User {
     /// Returns the merged IDs that have stored responses, including those that this user is passing on.
     pub(in crate::ledger) fn kept_ids(&self) -> impl Iterator<Item = &UserId> {
         let moving = self.profile.iter().flat_map(|profile| &profile.merged).flat_map(|merged| &merged.moving).flatten();
-        let moving = moving.filter_map(|item| if let Moved::Merge(merge) = item { Some(merge) } else { None });
+        let moving = moving.filter_map(|item| if let MergeItem::Merge(merge) = item { Some(merge) } else { None });
         self.merges().chain(moving).filter(|merge| merge.at == NEVER).map(|merge| &merge.from)
     }
 

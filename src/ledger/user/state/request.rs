@@ -17,7 +17,7 @@ pub(crate) enum Origin {
     Ordinary,
     /// Only a request or a link has opened it.
     Request,
-    /// Like `Request`, and possibly a replay whose completion rule version 9 has forgotten.
+    /// Like `Request`, and possibly requested after a completion that rule version 9 has forgotten.
     Unknown,
 }
 

@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::delivery::{Delivery, DeviceLinks, buffered_bytes};
+use super::delivery::{Delivery, DeviceState, buffered_bytes};
 use super::request::Origin;
 use crate::ledger::model::content::Content;
 use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
@@ -47,9 +47,9 @@ impl Spread {
 
     /// Creates the delivery for a device, with the spread's position in the publish order.
     pub fn delivery(&self, device: &DeviceId) -> Delivery {
-        let links = Some(Box::new(DeviceLinks::of(device)));
+        let devices = Some(Box::new(DeviceState::of(device)));
         // `unseen` is reported per user, not per device.
-        Delivery { links, unseen_at: LedgerTime(0), ..self.clone().into_delivery() }
+        Delivery { devices, unseen_at: LedgerTime(0), ..self.clone().into_delivery() }
     }
 
     /// Converts the spread into a single user-scoped delivery.
@@ -67,7 +67,7 @@ impl Spread {
             state: State::Queued,
             step: 0,
             offers: 0,
-            links: None,
+            devices: None,
             unseen_at: unseen_at.unwrap_or_default(),
             was_snoozed: false,
             advanced_by: 0,
