@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::campaign::registry::CampaignFilter;
+use super::features::{deliveries, eligibility};
 use super::ledger::{Ledger, UserTotals};
 use super::merge::{MergeItem, Stage};
 use super::model::content::RecentContents;
@@ -12,10 +13,7 @@ use super::model::reply::State;
 use super::outcomes::log::OutcomeLog;
 use super::storage::due_index::DueIndex;
 use super::storage::store::KnownUser;
-use super::user::context::Context;
-use super::user::state::User;
-use super::user::state::delivery::Delivery;
-use super::user::state::settled::Settled;
+use super::user::{Context, Delivery, Settled, User};
 
 /// Describes a violated invariant.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -232,7 +230,7 @@ impl Ledger {
     fn check_nothing_waits(&self, id: &UserId, user: &User) -> Result<(), InvariantViolation> {
         if is_behind(self, user)
             || self.campaigns.is_start_due(self.now)
-            || user.is_behind_campaigns(&self.campaigns, &self.settings, self.now)
+            || deliveries::is_behind_campaigns(user, &self.campaigns, &self.settings, self.now)
         {
             return Ok(());
         }
@@ -259,7 +257,7 @@ impl Ledger {
             })?;
             ensure(user.next_grant(&context, delivery).is_none(), || format!("{} is not granted although it may resume", delivery.id()))?;
             let is_held = delivery.holders().iter().any(|holder| user.devices.connection_of(&holder.device).is_some());
-            ensure(!is_held || !user.is_ineligible_for(&context, delivery), || {
+            ensure(!is_held || !eligibility::is_ineligible_for(user, &context, delivery), || {
                 format!("{} is held although the user is no longer eligible", delivery.id())
             })?;
             ensure(user.hidden_holder(delivery, &context).is_none(), || {

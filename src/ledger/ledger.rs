@@ -10,6 +10,7 @@ use super::apply::cleanup::Cleanup;
 use super::audit::AuditLog;
 use super::campaign::registry::{Campaigns, Moment};
 use super::campaign::revisions::History;
+use super::features::{deliveries, visitors};
 use super::model::command::Command;
 use super::model::content::RecentContents;
 use super::model::effect::Effect;
@@ -24,8 +25,7 @@ use super::storage::due_index::DueIndex;
 use super::storage::notes::Notes;
 use super::storage::sign_outs::ErasedSignOuts;
 use super::storage::store::Store;
-use super::user::context::Context;
-use super::user::state::User;
+use super::user::{Context, User};
 
 /// The state machine of one shard.
 #[derive(Clone, Debug, Default)]
@@ -151,7 +151,7 @@ impl Ledger {
     ) -> Option<R> {
         let user = self.users.get_mut(id)?;
         let before = UserTotals::of(user);
-        let bytes_left = user.ledger_bytes_max(&self.settings).saturating_sub(self.counts.ledger_bytes);
+        let bytes_left = visitors::ledger_bytes_max(user, &self.settings).saturating_sub(self.counts.ledger_bytes);
         let mut context = Context {
             at: self.now,
             user: id,
@@ -166,13 +166,13 @@ impl Ledger {
         };
         // Campaign changes come first, so that a withdrawn delivery ends as withdrawn rather than expired, and an end
         // time that moved earlier takes effect immediately.
-        user.apply_campaign_changes(&mut context);
+        deliveries::apply_campaign_changes(user, &mut context);
         user.pass_time(&mut context);
         let result = change(user, &mut context);
         user.make_offers(&mut context);
         user.update_unseen_timers(&context);
         user.drop_unused_state(self.settings.version);
-        user.mark_visited(&context);
+        deliveries::mark_visited(user, &context);
         user.due = user.next_due(self.now, &self.settings);
         let after = UserTotals::of(user);
         if user.is_empty() {

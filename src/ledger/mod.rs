@@ -18,14 +18,14 @@
 //! | Is a connection accepted, and what is it sent? | `User::attach` | `user/attach.rs` |
 //! | How is a delivery withdrawn or settled? | `User::withdraw`, `User::settle` | `user/state.rs` |
 //! | When does a delivery or lease expire? | `User::pass_time` | `user/due.rs` |
-//! | Which campaigns does a user receive? | `User::join_campaigns` | `campaign/deliveries.rs` |
+//! | Which campaigns does a user receive? | `deliveries::join_campaigns` | `campaign/deliveries.rs` |
 //! | Does a campaign select a user? | `Subject::exclusions` | `campaign/selection.rs` |
-//! | What does a request or a link open? | `User::request` | `campaign/request.rs` |
-//! | When does a request lapse? | `User::update_requests` | `user/requested.rs` |
-//! | Which of a person's responses counts? | `User::count_once` | `campaign/unfinished.rs` |
-//! | When is a campaign's offer withdrawn? | `User::withdraw_ineligible` | `campaign/eligibility.rs` |
-//! | When does an event trigger a campaign? | `User::track` | `targeting/progress.rs` |
-//! | Which variant does a user get, and who converts? | `User::assign`, `User::convert` | `campaign/assignment.rs` |
+//! | What does a request or a link open? | `requests::request` | `campaign/request.rs` |
+//! | When does a request lapse? | `lapse::update_requests` | `user/requested.rs` |
+//! | Which of a person's responses counts? | `unfinished::count_once` | `campaign/unfinished.rs` |
+//! | When is a campaign's offer withdrawn? | `eligibility::withdraw_ineligible` | `campaign/eligibility.rs` |
+//! | When does an event trigger a campaign? | `triggers::track` | `targeting/progress.rs` |
+//! | Which variant does a user get, and who converts? | `experiments::assign`, `experiments::convert` | `campaign/assignment.rs` |
 //! | Which answers are stored? | `User::record` | `responses/record.rs` |
 //!
 //! # Layout

@@ -4,7 +4,8 @@ use crate::ledger::capacity::Capacity;
 use crate::ledger::features::visitors::visitor_bytes_max;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::ids::{DeviceId, UserId};
-use crate::ledger::user::state::{DELIVERY_BYTES, USER_BYTES, User};
+use crate::ledger::user::User;
+use crate::ledger::user::state::{DELIVERY_BYTES, USER_BYTES};
 
 impl Ledger {
     /// Returns which data still fits under `limits.ledger_bytes_per_shard`.

@@ -1,5 +1,6 @@
 //! The timed work of [`super::Command::Advance`]: due users, the campaign sweep and packing.
 
+use crate::ledger::features::deliveries;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::ids::UserId;
@@ -62,7 +63,7 @@ impl Ledger {
             }
             // Cold users have no open deliveries, devices or listings, so campaigns cannot affect them.
             if let KnownUser::Hot(id, user) = &stored
-                && user.is_behind_campaigns(&self.campaigns, &self.settings, self.now)
+                && deliveries::is_behind_campaigns(user, &self.campaigns, &self.settings, self.now)
                 && !affected.contains(id)
             {
                 affected.push((*id).clone());

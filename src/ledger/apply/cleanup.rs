@@ -13,15 +13,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::capacity::Capacity;
+use crate::ledger::features::deliveries;
 use crate::ledger::features::participation::Participation;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
-use crate::ledger::user::context::Context;
-use crate::ledger::user::state::User;
-use crate::ledger::user::state::settled::Settled;
+use crate::ledger::user::{Context, Settled, User};
 
 /// The wait before a scan. Acks that are in flight are still confirmed, and several deletions share one scan.
 const START_DELAY: Millis = Millis(10_000);
@@ -69,7 +68,7 @@ impl Ledger {
         for stored in self.users.iter_after(cleanup.after.as_ref()) {
             let user = stored.user(self.settings.window_carry);
             examined += 1 + user.settled.len() + user.listings_count();
-            if user.has_leftovers(&self.campaigns, self.settings.version) {
+            if has_leftovers(&user, &self.campaigns, self.settings.version) {
                 found.push(stored.id().clone());
             }
             if found.len() >= CHANGED_MAX || examined >= EXAMINED_MAX {
@@ -83,7 +82,7 @@ impl Ledger {
         }
         for id in &found {
             self.load(id);
-            self.with_user(id, effects, User::free_leftovers);
+            self.with_user(id, effects, free_leftovers);
             self.users.mark_packable(id);
         }
         if after.is_some() {
@@ -94,38 +93,36 @@ impl Ledger {
     }
 }
 
-impl User {
-    fn has_leftovers(&self, campaigns: &Campaigns, version: Version) -> bool {
-        let mut counts = self.targeting().into_iter().flat_map(|targeting| &targeting.progress);
-        let mut listings = self.profile.iter().flat_map(|profile| &profile.listed);
-        let mut open = self.buffer.iter().filter_map(|delivery| delivery.content.campaign());
-        counts.any(|progress| campaigns.is_gone(&progress.campaign, progress.campaign_number))
-            || listings.any(|listing| campaigns.is_gone(&listing.id, listing.campaign_number))
-            || self.participations.iter().any(|own| own.has_leftovers(campaigns))
-            || self.settled.iter().any(|record| is_leftover(&record, campaigns, version))
-            || version.frees_campaign_records() && open.any(|number| campaigns.frees_user_state(number))
-    }
+fn has_leftovers(user: &User, campaigns: &Campaigns, version: Version) -> bool {
+    let mut counts = user.targeting().into_iter().flat_map(|targeting| &targeting.progress);
+    let mut listings = user.profile.iter().flat_map(|profile| &profile.listed);
+    let mut open = user.buffer.iter().filter_map(|delivery| delivery.content.campaign());
+    counts.any(|progress| campaigns.is_gone(&progress.campaign, progress.campaign_number))
+        || listings.any(|listing| campaigns.is_gone(&listing.id, listing.campaign_number))
+        || user.participations.iter().any(|own| own.has_leftovers(campaigns))
+        || user.settled.iter().any(|record| is_leftover(&record, campaigns, version))
+        || version.frees_campaign_records() && open.any(|number| campaigns.frees_user_state(number))
+}
 
-    /// Frees the user's leftovers.
-    pub(crate) fn free_leftovers(&mut self, context: &mut Context<'_>) {
-        let version = context.settings.version;
+/// Frees the user's leftovers.
+pub(crate) fn free_leftovers(user: &mut User, context: &mut Context<'_>) {
+    let version = context.settings.version;
+    if version.frees_campaign_records() {
+        // A merge may just have brought an open delivery.
+        deliveries::apply_campaign_changes(user, context);
+    }
+    if let Some(profile) = &mut user.profile {
+        profile.listed.retain(|listing| !context.campaigns.is_gone(&listing.id, listing.campaign_number));
+        if let Some(targeting) = &mut profile.targeting {
+            targeting.progress.retain(|progress| !context.campaigns.is_gone(&progress.campaign, progress.campaign_number));
+        }
+    }
+    user.participations = user.participations.iter().filter_map(|own| own.without_leftovers(context.campaigns)).collect();
+    let records: Vec<Settled> = user.settled.iter().filter(|record| is_leftover(record, context.campaigns, version)).collect();
+    for record in &records {
+        user.remove_record(context, record);
         if version.frees_campaign_records() {
-            // A merge may just have brought an open delivery.
-            self.apply_campaign_changes(context);
-        }
-        if let Some(profile) = &mut self.profile {
-            profile.listed.retain(|listing| !context.campaigns.is_gone(&listing.id, listing.campaign_number));
-            if let Some(targeting) = &mut profile.targeting {
-                targeting.progress.retain(|progress| !context.campaigns.is_gone(&progress.campaign, progress.campaign_number));
-            }
-        }
-        self.participations = self.participations.iter().filter_map(|own| own.without_leftovers(context.campaigns)).collect();
-        let records: Vec<Settled> = self.settled.iter().filter(|record| is_leftover(record, context.campaigns, version)).collect();
-        for record in &records {
-            self.remove_record(context, record);
-            if version.frees_campaign_records() {
-                self.drop_unused_aliases(&record.id);
-            }
+            user.drop_unused_aliases(&record.id);
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Applies the deletion of responses, and removes expired answers from the outcome log.
 
 use crate::ledger::campaign::Campaign;
-use crate::ledger::features::deletion::UserAnswers;
+use crate::ledger::features::deletion::{self, UserAnswers};
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::reply::Reply;
@@ -65,17 +65,17 @@ impl Ledger {
         let id = &deletion.key.user;
         self.load(id);
         let answers = self.with_user(id, effects, |user, context| {
-            let is_changed = user.hash_of_answers(campaign, deletion).is_some_and(|hash| hash != deletion.hash);
+            let is_changed = deletion::hash_of_answers(user, campaign, deletion).is_some_and(|hash| hash != deletion.hash);
             let answers = if needs_same_answers && is_changed {
                 UserAnswers::Changed
             } else {
-                user.delete_delivery_data(context, campaign, deletion)
+                deletion::delete_delivery_data(user, context, campaign, deletion)
             };
             if context.settings.version.deletes_exactly() {
-                user.delete_result(context, campaign, deletion, answers);
-                user.delete_leftovers(context, campaign, deletion, answers);
+                deletion::delete_result(user, context, campaign, deletion, answers);
+                deletion::delete_leftovers(user, context, campaign, deletion, answers);
             } else if answers != UserAnswers::Changed {
-                user.delete_participation_by_time(context, campaign, deletion, answers);
+                deletion::delete_participation_by_time(user, context, campaign, deletion, answers);
             }
             answers
         });

@@ -2,6 +2,7 @@
 
 use crate::ledger::audit::AuditEntry;
 use crate::ledger::capacity::Capacity;
+use crate::ledger::features::{deliveries, picker, requests, targeting, test_delivery, triggers};
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::command::{Ack, By, Command, Key};
 use crate::ledger::model::effect::Effect;
@@ -10,8 +11,7 @@ use crate::ledger::model::reply::{AckReply, AttachReply, ExceededLimit, ListRepl
 use crate::ledger::outcomes::outcome::{NoticeOutcome, OutcomeKind};
 use crate::ledger::outcomes::readers::Reader;
 use crate::ledger::targeting::Identity;
-use crate::ledger::user::context::{Context, OutcomeSubject};
-use crate::ledger::user::state::User;
+use crate::ledger::user::{Context, OutcomeSubject, User};
 
 impl Ledger {
     pub(crate) fn execute(&mut self, command: Command, effects: &mut Vec<Effect>) -> Reply {
@@ -64,7 +64,7 @@ impl Ledger {
                 let reply = self.with_user(&user, effects, |user, context| {
                     // A merge in progress may bring the user's completion.
                     let waits = user.merge_wait_until(context.settings) > Some(context.at);
-                    if waits { Reply::NotYet } else { Reply::Request(user.request(context, &device, &id)) }
+                    if waits { Reply::NotYet } else { Reply::Request(requests::request(user, context, &device, &id)) }
                 });
                 reply.unwrap_or(Reply::Request(RequestReply::NotAttached))
             }
@@ -79,12 +79,12 @@ impl Ledger {
                 Reply::Done
             }
             Command::SetAttributes { user, patch } => self.write_attributes(&user, effects, |user, context, capacity| {
-                Reply::Attributes(user.set_attributes(context, patch, capacity))
+                Reply::Attributes(targeting::set_attributes(user, context, patch, capacity))
             }),
             Command::Identify { user, identify } => self.write_attributes(&user, effects, |user, context, capacity| {
                 // A merge in progress may bring newer values of the old ID.
                 let waits = identify.identity == Identity::Merged && user.merge_wait_until(context.settings) > Some(context.at);
-                if waits { Reply::NotYet } else { Reply::Attributes(user.identify(context, &identify, capacity)) }
+                if waits { Reply::NotYet } else { Reply::Attributes(targeting::identify(user, context, &identify, capacity)) }
             }),
             Command::Track { user, track } if track.is_visitor && self.rejects_merged_visitor(&user) => Reply::Track(TrackReply::SignedOut),
             Command::Track { user, track } if track.is_visitor && !self.admits_visitor(&user, None) => Reply::Track(TrackReply::Full),
@@ -93,17 +93,17 @@ impl Ledger {
                 self.with_any_user(&user, effects, |user, context| {
                     // A merge in progress may bring the key of this event.
                     let waits = user.merge_wait_until(context.settings) > Some(context.at);
-                    if waits { Reply::NotYet } else { Reply::Track(user.track(context, &track, capacity)) }
+                    if waits { Reply::NotYet } else { Reply::Track(triggers::track(user, context, &track, capacity)) }
                 })
             }
             Command::Test { user, campaign } => {
-                Reply::Test(self.with_any_user(&user, effects, |user, context| user.start_test(context, &campaign, None)))
+                Reply::Test(self.with_any_user(&user, effects, |user, context| test_delivery::start(user, context, &campaign, None)))
             }
-            Command::TestVariant { user, campaign, variant } => {
-                Reply::Test(self.with_any_user(&user, effects, |user, context| user.start_test(context, &campaign, Some(&variant))))
-            }
-            Command::StartPicker { user } => self.with_any_user(&user, effects, User::start_picker).map_or(Reply::Full, Reply::Picker),
-            Command::WithdrawPicker { user } => Reply::Picker(self.with_user(&user, effects, User::withdraw_picker).flatten()),
+            Command::TestVariant { user, campaign, variant } => Reply::Test(
+                self.with_any_user(&user, effects, |user, context| test_delivery::start(user, context, &campaign, Some(&variant))),
+            ),
+            Command::StartPicker { user } => self.with_any_user(&user, effects, picker::start).map_or(Reply::Full, Reply::Picker),
+            Command::WithdrawPicker { user } => Reply::Picker(self.with_user(&user, effects, picker::withdraw).flatten()),
             Command::Audit(entry) => {
                 self.audit.append(AuditEntry { at: self.now, ..*entry }, self.settings.version);
                 Reply::Done
@@ -203,7 +203,7 @@ impl Ledger {
             Command::List { .. } if is_full => Reply::List(ListReply::Full),
             Command::List { campaign, .. } => {
                 self.users.get_or_insert(id);
-                let reply = self.with_user(id, effects, |user, context| user.list(context, &campaign));
+                let reply = self.with_user(id, effects, |user, context| deliveries::list(user, context, &campaign));
                 Reply::List(reply.expect("the user was just inserted"))
             }
             Command::SignOut { .. } if is_full => Reply::Full,

@@ -7,7 +7,7 @@ use crate::ledger::model::ids::UserId;
 use crate::ledger::model::reply::{AckReply, AttachReply, Reply, TrackReply};
 use crate::ledger::responses::ResponseChange;
 use crate::ledger::storage::sign_outs::Revoked;
-use crate::ledger::user::state::User;
+use crate::ledger::user::User;
 use crate::ledger::user::state::profile::SignedOut;
 
 impl Ledger {

@@ -1,13 +1,15 @@
 //! Applies a merge step, and indexes the merged IDs that have responses.
 
+use super::cleanup;
 use crate::ledger::features::moves::take_moves_to;
+use crate::ledger::features::targeting;
 use crate::ledger::ledger::Ledger;
-use crate::ledger::merge::{MergeStep, Stage};
+use crate::ledger::merge::{self, MergeStep, Stage};
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::reply::MergeReply;
 use crate::ledger::responses::{PendingDuplicate, ResponseChange, ResponseKey};
-use crate::ledger::user::state::User;
+use crate::ledger::user::User;
 
 impl Ledger {
     /// Applies one merge step. Only `Begin` and `Give` may create the user.
@@ -35,11 +37,11 @@ impl Ledger {
         let is_erasing = |user: &User| user.open_merges().any(|(_, stage)| matches!(stage, Stage::Forgotten(_)));
         self.storage_effects.has_erased |= *step == MergeStep::Unlink || self.users.hot(id).is_some_and(is_erasing);
         let reply = self.with_user(id, effects, |user, context| {
-            user.mark_identified();
-            let reply = user.merge(context, other, step);
+            targeting::mark_identified(user);
+            let reply = merge::apply_step(user, context, other, step);
             // The scan for leftovers may have passed this user already.
             if matches!(step, MergeStep::Take(_) | MergeStep::TakeWithResponses(..)) && context.settings.version.limits_targeting_data() {
-                user.free_leftovers(context);
+                cleanup::free_leftovers(user, context);
             }
             reply
         });

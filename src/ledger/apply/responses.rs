@@ -1,12 +1,12 @@
 //! The shard's side of the response store: its changes, its first import and whether it is full.
 
 use crate::ledger::campaign::registry::CatalogScope;
+use crate::ledger::features::recording;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::responses::import::Import;
 use crate::ledger::responses::{Cause, PendingDuplicate, ResponseChange};
-use crate::ledger::user::state::User;
-use crate::ledger::user::state::delivery::Delivery;
+use crate::ledger::user::{Delivery, User};
 
 /// Maximum number of pending duplicates that one read returns.
 const PENDING_PER_READ: usize = 256;
@@ -37,7 +37,7 @@ impl Ledger {
                     if context.settings.version.import_dates_from_publish() {
                         context.at = delivery.published_at;
                     }
-                    user.record_progress(context, delivery, Cause::Server);
+                    recording::record_progress(&user, context, delivery, Cause::Server);
                 }
             });
         }

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use serde_json::value::{RawValue, to_raw_value};
 
+use super::{deliveries, follow_up, recording, requests, unfinished};
 use crate::ledger::campaign::checklist::Item;
 use crate::ledger::campaign::experiment::Arm;
 use crate::ledger::campaign::registry::Campaigns;
@@ -15,11 +16,8 @@ use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::reply::State;
 use crate::ledger::personalize;
 use crate::ledger::responses::Cause;
-use crate::ledger::user::context::Context;
-use crate::ledger::user::state::User;
-use crate::ledger::user::state::delivery::Delivery;
 use crate::ledger::user::state::request::Origin;
-use crate::ledger::user::state::settled::Settled;
+use crate::ledger::user::{Context, Delivery, Settled, User};
 
 type Fields = BTreeMap<String, Box<RawValue>>;
 
@@ -55,78 +53,76 @@ impl Context<'_> {
     }
 }
 
-impl User {
-    /// Adds the ticks that the user has earned to `data`. Returns `None` if it has them all.
-    pub(crate) fn with_missing_ticks(&self, context: &Context<'_>, delivery: &Delivery, data: Option<&Payload>) -> Option<Payload> {
-        let campaign = context.keeps_ticks_of(delivery).then(|| context.tracked_campaign(delivery.content.campaign()))??;
-        let (mut fields, stored) = (fields_of(data)?, fields_of(delivery.data()).unwrap_or_default());
-        let kept = self.unfinished(context, campaign).ticks;
-        let is_completed = |id: &EngagementId| context.campaigns.get(id).is_some_and(|other| self.has_completed(other));
-        // Released views take such a tick as proof of a showing. Until the showing, they read `done` from the payload.
-        let ticks_done = context.settings.version.ticks_done_items() && delivery.is_seen();
-        let values = ticks_done.then(|| self.personal_values(context.campaigns, delivery)).flatten();
-        let is_done = |done: &str| values.as_ref().is_some_and(|values| personalize::yields_true(done, values));
-        let is_earned = |item: &&Item| {
-            item.is_ticked_in(&stored)
-                || kept.contains(&item.id)
-                || item.request.as_ref().is_some_and(is_completed)
-                || item.done.as_deref().is_some_and(is_done)
+/// Adds the ticks that the user has earned to `data`. Returns `None` if it has them all.
+pub(crate) fn with_missing_ticks(user: &User, context: &Context<'_>, delivery: &Delivery, data: Option<&Payload>) -> Option<Payload> {
+    let campaign = context.keeps_ticks_of(delivery).then(|| context.tracked_campaign(delivery.content.campaign()))??;
+    let (mut fields, stored) = (fields_of(data)?, fields_of(delivery.data()).unwrap_or_default());
+    let kept = unfinished::current(user, context, campaign).ticks;
+    let is_completed = |id: &EngagementId| context.campaigns.get(id).is_some_and(|other| follow_up::has_completed(user, other));
+    // Released views take such a tick as proof of a showing. Until the showing, they read `done` from the payload.
+    let ticks_done = context.settings.version.ticks_done_items() && delivery.is_seen();
+    let values = ticks_done.then(|| deliveries::personal_values(user, context.campaigns, delivery)).flatten();
+    let is_done = |done: &str| values.as_ref().is_some_and(|values| personalize::yields_true(done, values));
+    let is_earned = |item: &&Item| {
+        item.is_ticked_in(&stored)
+            || kept.contains(&item.id)
+            || item.request.as_ref().is_some_and(is_completed)
+            || item.done.as_deref().is_some_and(is_done)
+    };
+    let items = context.campaigns.items(campaign.id(), delivery.arm);
+    let missing: Vec<&Item> = items.iter().filter(|item| !item.is_ticked_in(&fields)).filter(is_earned).collect();
+    if missing.is_empty() {
+        return None;
+    }
+    let tick = to_raw_value(&true).ok()?;
+    fields.extend(missing.into_iter().map(|item| (item.id.clone(), tick.clone())));
+    serde_json::to_vec(&fields).ok().map(|json| Payload(json.into()))
+}
+
+/// Stores the missing ticks of each checklist that the user has seen, and sends them to its holders. An unseen one
+/// gets them only in its offers, so that it has no response.
+pub(crate) fn tick(user: &mut User, context: &mut Context<'_>) {
+    for index in 0..user.buffer.len() {
+        let delivery = user.buffer.get(index);
+        let Some(data) = delivery.is_seen().then(|| with_missing_ticks(user, context, delivery, delivery.data())).flatten() else {
+            continue;
         };
-        let items = context.campaigns.items(campaign.id(), delivery.arm);
-        let missing: Vec<&Item> = items.iter().filter(|item| !item.is_ticked_in(&fields)).filter(is_earned).collect();
-        if missing.is_empty() {
-            return None;
-        }
-        let tick = to_raw_value(&true).ok()?;
-        fields.extend(missing.into_iter().map(|item| (item.id.clone(), tick.clone())));
-        serde_json::to_vec(&fields).ok().map(|json| Payload(json.into()))
+        let delivery = user.buffer.get_mut(index);
+        delivery.set_data(&data);
+        let (campaign, window) = (delivery.content.campaign(), delivery.window);
+        unfinished::count_once(user, context, campaign, window);
+        recording::record_progress(user, context, user.buffer.get(index), Cause::User);
+        share_ticks(user, context, index);
     }
+}
 
-    /// Stores the missing ticks of each checklist that the user has seen, and sends them to its holders. An unseen one
-    /// gets them only in its offers, so that it has no response.
-    pub(crate) fn tick_checklists(&mut self, context: &mut Context<'_>) {
-        for index in 0..self.buffer.len() {
-            let delivery = self.buffer.get(index);
-            let Some(data) = delivery.is_seen().then(|| self.with_missing_ticks(context, delivery, delivery.data())).flatten() else {
-                continue;
-            };
-            let delivery = self.buffer.get_mut(index);
-            delivery.set_data(&data);
-            let (campaign, window) = (delivery.content.campaign(), delivery.window);
-            self.count_once(context, campaign, window);
-            self.record_progress(context, self.buffer.get(index), Cause::User);
-            self.share_ticks(context, index);
-        }
+/// Sends ticks that came from no single device to all holders. One that is offline gets them when it reconnects.
+pub(crate) fn share_ticks(user: &mut User, context: &mut Context<'_>, index: usize) {
+    user.buffer.get_mut(index).source = None;
+    user.send_progress(context, index, None);
+}
+
+/// Keeps the ticks that arrive after a checklist was dismissed elsewhere or has expired.
+pub(crate) fn keep_late_ticks(user: &mut User, context: &Context<'_>, record: &Settled, data: &Payload) {
+    let Some(campaign) = context.tracked_campaign(record.campaign_delivery.map(|past| past.campaign_number)) else { return };
+    let ticks = context.campaigns.ticked_items(&record.id, record.arm, Some(data));
+    if !ticks.is_empty() && record.state != State::Completed && record.is_of_round(context, campaign) {
+        unfinished::update(user, context, campaign, record.window_since(), |own| own.ticks.extend(ticks));
+        user.evaluated_change.invalidate();
     }
+}
 
-    /// Sends ticks that came from no single device to all holders. One that is offline gets them when it reconnects.
-    pub(crate) fn share_ticks(&mut self, context: &mut Context<'_>, index: usize) {
-        self.buffer.get_mut(index).source = None;
-        self.send_progress(context, index, None);
-    }
-
-    /// Keeps the ticks that arrive after a checklist was dismissed elsewhere or has expired.
-    pub(crate) fn keep_late_ticks(&mut self, context: &Context<'_>, record: &Settled, data: &Payload) {
-        let Some(campaign) = context.tracked_campaign(record.campaign_delivery.map(|past| past.campaign_number)) else { return };
-        let ticks = context.campaigns.ticked_items(&record.id, record.arm, Some(data));
-        if !ticks.is_empty() && record.state != State::Completed && record.is_of_round(context, campaign) {
-            self.update_unfinished(context, campaign, record.window_since(), |own| own.ticks.extend(ticks));
-            self.evaluated_change.invalidate();
-        }
-    }
-
-    /// Makes a checklist that a request has opened an ordinary delivery, at its first tick or when the request lapses.
-    pub(crate) fn keep_opened_checklist(&mut self, context: &Context<'_>, index: usize) {
-        let delivery = self.buffer.get(index);
-        let is_opened = delivery.is_seen() && (delivery.data().is_some() || !delivery.is_requested);
-        if is_opened
-            && context.keeps_ticks_of(delivery)
-            && !self.is_requested_again(context, delivery)
-            && let Some(campaign) = context.tracked_campaign(delivery.content.campaign())
-        {
-            self.buffer.get_mut(index).origin = Origin::Ordinary;
-            self.update_unfinished(context, campaign, context.at, |_| ());
-            self.supersede_records(context, campaign, |record| record.state != State::Completed);
-        }
+/// Makes a checklist that a request has opened an ordinary delivery, at its first tick or when the request lapses.
+pub(crate) fn keep_opened(user: &mut User, context: &Context<'_>, index: usize) {
+    let delivery = user.buffer.get(index);
+    let is_opened = delivery.is_seen() && (delivery.data().is_some() || !delivery.is_requested);
+    if is_opened
+        && context.keeps_ticks_of(delivery)
+        && !requests::is_requested_again(&user.settled, context, delivery)
+        && let Some(campaign) = context.tracked_campaign(delivery.content.campaign())
+    {
+        user.buffer.get_mut(index).origin = Origin::Ordinary;
+        unfinished::update(user, context, campaign, context.at, |_| ());
+        requests::supersede_records(user, context, campaign, |record| record.state != State::Completed);
     }
 }

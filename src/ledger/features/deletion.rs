@@ -2,18 +2,17 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::follow_up::CampaignResult;
+use super::follow_up::{self, CampaignResult};
 use super::moves::take_moves_to;
+use super::participation::Participations;
 use crate::ledger::campaign::Campaign;
 use crate::ledger::model::ids::{UserId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::responses::deletion::{Deletion, Part};
 use crate::ledger::user::answers::SettledData;
-use crate::ledger::user::context::Context;
-use crate::ledger::user::settle::Ending;
-use crate::ledger::user::state::User;
-use crate::ledger::user::state::settled::Settled;
+use crate::ledger::user::state::settled_records::SettledRecords;
+use crate::ledger::user::{Context, Ending, Settled, User};
 
 /// Identifies the response that a remembered result came from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,101 +48,108 @@ pub(crate) enum UserAnswers {
     NoOpenDelivery,
 }
 
-impl User {
-    fn record_of(&self, campaign: &Campaign, deletion: &Deletion) -> Option<Settled> {
-        self.settled.of(campaign.id()).find(|record| record.window == deletion.key.window)
-    }
+fn record_of(settled: &SettledRecords, campaign: &Campaign, deletion: &Deletion) -> Option<Settled> {
+    settled.of(campaign.id()).find(|record| record.window == deletion.key.window)
+}
 
-    pub(crate) fn hash_of_answers(&self, campaign: &Campaign, deletion: &Deletion) -> Option<u32> {
-        match self.buffer.of(campaign.id()).find(|delivery| delivery.window == deletion.key.window) {
-            Some(open) => Some(open.settled_data().hash),
-            None => self.record_of(campaign, deletion).filter(|record| !record.is_deleted())?.data.map(|data| data.hash),
+pub(crate) fn hash_of_answers(user: &User, campaign: &Campaign, deletion: &Deletion) -> Option<u32> {
+    match user.buffer.of(campaign.id()).find(|delivery| delivery.window == deletion.key.window) {
+        Some(open) => Some(open.settled_data().hash),
+        None => record_of(&user.settled, campaign, deletion).filter(|record| !record.is_deleted())?.data.map(|data| data.hash),
+    }
+}
+
+pub(crate) fn delete_delivery_data(user: &mut User, context: &mut Context<'_>, campaign: &Campaign, deletion: &Deletion) -> UserAnswers {
+    let window = deletion.key.window;
+    let open = user.buffer.position(|delivery| delivery.is_of(campaign.id()) && delivery.window == window);
+    if let Some(index) = open {
+        user.buffer.get_mut(index).clear_data();
+        user.settle(context, index, Ending::because(State::Withdrawn, Reason::ResponseDeleted));
+    }
+    if let Some(record) = record_of(&user.settled, campaign, deletion) {
+        user.remove_record(context, &record);
+        user.store_record(&Settled { data: Some(SettledData::deleted(record.data)), ..record }, context);
+    }
+    user.remove_key_alias(campaign.id(), window);
+    if open.is_some() { UserAnswers::DeletedFromOpenDelivery } else { UserAnswers::NoOpenDelivery }
+}
+
+/// Guesses whether a result without a source has the response's answers.
+fn may_be_result_of(
+    participations: &Participations,
+    context: &Context<'_>,
+    deletion: &Deletion,
+    answers: UserAnswers,
+    result: &CampaignResult,
+) -> bool {
+    let unfinished = participations.get(deletion.key.campaign).unfinished;
+    unfinished.is_some_and(|own| own.has_response(deletion.key.window))
+        || deletion.settled.contains(&result.at)
+        || answers == UserAnswers::DeletedFromOpenDelivery && result.at == context.at
+}
+
+pub(crate) fn delete_result(user: &mut User, context: &Context<'_>, campaign: &Campaign, deletion: &Deletion, answers: UserAnswers) {
+    let Some(result) = user.participations.get(campaign.number).result else { return };
+    let is_other_source = |record: Settled| record.times.settled_at == result.at && record.has_response(context);
+    let is_own = match result.source {
+        Some(source) => source.is_deleted_by(deletion, answers),
+        None => {
+            may_be_result_of(&user.participations, context, deletion, answers, &result)
+                && !user.settled.of(campaign.id()).any(is_other_source)
         }
+    };
+    if is_own {
+        user.participations.update(campaign.number, |own| own.result.iter_mut().for_each(CampaignResult::delete_answers));
+        follow_up::reevaluate(user, context.campaigns, campaign.id());
     }
+}
 
-    pub(crate) fn delete_delivery_data(&mut self, context: &mut Context<'_>, campaign: &Campaign, deletion: &Deletion) -> UserAnswers {
-        let window = deletion.key.window;
-        let open = self.buffer.position(|delivery| delivery.is_of(campaign.id()) && delivery.window == window);
-        if let Some(index) = open {
-            self.buffer.get_mut(index).clear_data();
-            self.settle(context, index, Ending::because(State::Withdrawn, Reason::ResponseDeleted));
-        }
-        if let Some(record) = self.record_of(campaign, deletion) {
-            self.remove_record(context, &record);
-            self.store_record(&Settled { data: Some(SettledData::deleted(record.data)), ..record }, context);
-        }
-        self.remove_key_alias(campaign.id(), window);
-        if open.is_some() { UserAnswers::DeletedFromOpenDelivery } else { UserAnswers::NoOpenDelivery }
+/// Removes the response from those that count, with its moves, and with the ticks unless a later one has them.
+pub(crate) fn delete_leftovers(user: &mut User, context: &Context<'_>, campaign: &Campaign, deletion: &Deletion, answers: UserAnswers) {
+    // Retention keeps a response that has got new answers.
+    if answers == UserAnswers::Changed && deletion.part == Part::Whole {
+        return;
     }
-
-    /// Guesses whether a result without a source has the response's answers.
-    fn may_be_result_of(&self, context: &Context<'_>, deletion: &Deletion, answers: UserAnswers, result: &CampaignResult) -> bool {
-        let unfinished = self.participations.get(deletion.key.campaign).unfinished;
-        unfinished.is_some_and(|own| own.has_response(deletion.key.window))
-            || deletion.settled.contains(&result.at)
-            || answers == UserAnswers::DeletedFromOpenDelivery && result.at == context.at
-    }
-
-    pub(crate) fn delete_result(&mut self, context: &Context<'_>, campaign: &Campaign, deletion: &Deletion, answers: UserAnswers) {
-        let Some(result) = self.participations.get(campaign.number).result else { return };
-        let is_other_source = |record: Settled| record.times.settled_at == result.at && record.has_response(context);
-        let is_own = match result.source {
-            Some(source) => source.is_deleted_by(deletion, answers),
-            None => self.may_be_result_of(context, deletion, answers, &result) && !self.settled.of(campaign.id()).any(is_other_source),
-        };
-        if is_own {
-            self.participations.update(campaign.number, |own| own.result.iter_mut().for_each(CampaignResult::delete_answers));
-            self.reevaluate_follow_ups(context.campaigns, campaign.id());
-        }
-    }
-
-    /// Removes the response from those that count, with its moves, and with the ticks unless a later one has them.
-    pub(crate) fn delete_leftovers(&mut self, context: &Context<'_>, campaign: &Campaign, deletion: &Deletion, answers: UserAnswers) {
-        // Retention keeps a response that has got new answers.
-        if answers == UserAnswers::Changed && deletion.part == Part::Whole {
-            return;
-        }
-        let window = deletion.key.window;
-        let is_open = answers == UserAnswers::DeletedFromOpenDelivery;
-        let is_merged = deletion.part == Part::MovedByMerge && !is_open;
-        let is_successor = |record: Settled| record.window >= window && record.state != State::Completed && record.has_response(context);
-        // A merge pools the ticks of both IDs and of a discarded copy, which has no record. No response has them all.
-        let has_merged = self.kept_ids().next().is_some() || !self.participations.get(campaign.number).moves.is_empty();
-        let is_discarded = has_merged && self.record_of(campaign, deletion).is_none();
-        let has_successor = !has_merged && self.settled.of(campaign.id()).any(is_successor);
-        self.participations.update(campaign.number, |own| {
-            if let Some(unfinished) = &mut own.unfinished {
-                let has_counted = unfinished.remove_response(window, is_merged);
-                if has_counted || is_open || is_discarded || !unfinished.has_responses() && !has_successor {
-                    unfinished.ticks.clear();
-                }
-            }
-            let is_last = |to: &&(UserId, WindowId)| own.moves.iter().all(|step| step.from != **to);
-            let mut ends = own.moves.iter().map(|step| &step.to).filter(is_last);
-            if let Some(end) = ends.find(|(id, own_window)| *own_window == window && (id != context.user) == is_merged).cloned() {
-                take_moves_to(&mut own.moves, &end);
-            }
-        });
-    }
-
-    /// Deletes the result and the ticks under rule version 10.
-    pub(crate) fn delete_participation_by_time(
-        &mut self,
-        context: &Context<'_>,
-        campaign: &Campaign,
-        deletion: &Deletion,
-        answers: UserAnswers,
-    ) {
-        let result = self.participations.get(campaign.number).result;
-        let is_own = result.is_some_and(|result| self.may_be_result_of(context, deletion, answers, &result));
-        self.participations.update(campaign.number, |own| {
-            own.result.iter_mut().filter(|_| is_own).for_each(CampaignResult::delete_answers);
-            if let Some(unfinished) = &mut own.unfinished
-                && (unfinished.has_response(deletion.key.window) || answers == UserAnswers::DeletedFromOpenDelivery)
-            {
+    let window = deletion.key.window;
+    let is_open = answers == UserAnswers::DeletedFromOpenDelivery;
+    let is_merged = deletion.part == Part::MovedByMerge && !is_open;
+    let is_successor = |record: Settled| record.window >= window && record.state != State::Completed && record.has_response(context);
+    // A merge pools the ticks of both IDs and of a discarded copy, which has no record. No response has them all.
+    let has_merged = user.kept_ids().next().is_some() || !user.participations.get(campaign.number).moves.is_empty();
+    let is_discarded = has_merged && record_of(&user.settled, campaign, deletion).is_none();
+    let has_successor = !has_merged && user.settled.of(campaign.id()).any(is_successor);
+    user.participations.update(campaign.number, |own| {
+        if let Some(unfinished) = &mut own.unfinished {
+            let has_counted = unfinished.remove_response(window, is_merged);
+            if has_counted || is_open || is_discarded || !unfinished.has_responses() && !has_successor {
                 unfinished.ticks.clear();
             }
-        });
-        self.reevaluate_follow_ups(context.campaigns, campaign.id());
-    }
+        }
+        let is_last = |to: &&(UserId, WindowId)| own.moves.iter().all(|step| step.from != **to);
+        let mut ends = own.moves.iter().map(|step| &step.to).filter(is_last);
+        if let Some(end) = ends.find(|(id, own_window)| *own_window == window && (id != context.user) == is_merged).cloned() {
+            take_moves_to(&mut own.moves, &end);
+        }
+    });
+}
+
+/// Deletes the result and the ticks under rule version 10.
+pub(crate) fn delete_participation_by_time(
+    user: &mut User,
+    context: &Context<'_>,
+    campaign: &Campaign,
+    deletion: &Deletion,
+    answers: UserAnswers,
+) {
+    let result = user.participations.get(campaign.number).result;
+    let is_own = result.is_some_and(|result| may_be_result_of(&user.participations, context, deletion, answers, &result));
+    user.participations.update(campaign.number, |own| {
+        own.result.iter_mut().filter(|_| is_own).for_each(CampaignResult::delete_answers);
+        if let Some(unfinished) = &mut own.unfinished
+            && (unfinished.has_response(deletion.key.window) || answers == UserAnswers::DeletedFromOpenDelivery)
+        {
+            unfinished.ticks.clear();
+        }
+    });
+    follow_up::reevaluate(user, context.campaigns, campaign.id());
 }

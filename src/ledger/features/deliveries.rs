@@ -3,6 +3,7 @@
 //! They are ordinary deliveries that are created when a campaign reaches the user, updated in place when it is edited,
 //! and withdrawn when it is withdrawn.
 
+use super::{eligibility, experiments, follow_up, requests, triggers, unfinished};
 use crate::ledger::campaign::registry::{Campaigns, Due, KNOWN_MAX, Listable};
 use crate::ledger::model::content::Content;
 use crate::ledger::model::effect::PersonalValues;
@@ -13,14 +14,10 @@ use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 use crate::ledger::targeting::attributes::Attributes;
-use crate::ledger::user::context::{Context, OutcomeSubject};
-use crate::ledger::user::settle::Ending;
-use crate::ledger::user::state::User;
-use crate::ledger::user::state::delivery::Delivery;
+use crate::ledger::user::state::buffer::ReplayBuffer;
 use crate::ledger::user::state::evaluated_change::EvaluatedChange;
 use crate::ledger::user::state::profile::Listing;
-use crate::ledger::user::state::settled::Settled;
-use crate::ledger::user::state::spread::Spread;
+use crate::ledger::user::{Context, Delivery, Ending, OutcomeSubject, Settled, Spread, User};
 
 /// Returns the maximum number of campaigns that list one user. A campaign that ended by time or quota keeps its list,
 /// because an edit can reopen it.
@@ -28,280 +25,262 @@ fn listings_max(version: Version) -> usize {
     if version.exempts_ended_campaigns() { KNOWN_MAX } else { 256 }
 }
 
-impl User {
-    /// Applies campaign edits and withdrawals to the user's listings and open deliveries.
-    pub fn apply_campaign_changes(&mut self, context: &mut Context<'_>) {
-        if !self.evaluated_change.is_complete_at(context.campaigns.changes())
-            && let Some(profile) = &mut self.profile
-        {
-            profile.listed.retain(|listing| context.campaigns.is_current(&listing.id, listing.campaign_number));
-        }
-        let mut index = 0;
-        while self.buffer.campaign_count() > 0 && index < self.buffer.len() {
-            let delivery = self.buffer.get(index);
-            match context.campaigns.due_of(delivery) {
-                // The first offer raced with an edit that assumed there was none, so the user starts again.
-                Some(due) if !due.is_deliverable || delivery.state > State::Queued && !has_same_flow(&delivery.content, &due.content) => {
-                    self.settle(context, index, Ending::because(State::Withdrawn, Reason::Reset));
-                }
-                Some(due) if delivery.is_of_campaign() && !is_up_to_date(delivery, &due, context.settings.window_length) => {
-                    let mut delivery = self.buffer.remove(index);
-                    let has_new_content = delivery.content.revision() != due.content.revision();
-                    let unseen_after = delivery.content.unseen_after();
-                    (delivery.closes_at, delivery.expires_at) = ends(&due, delivery.published_at, context.settings.window_length);
-                    delivery.replace_content(due.content, context.settings.version);
-                    if context.settings.version.campaign_edit_moves_unseen() {
-                        delivery.reschedule_unseen(unseen_after, context.at);
-                    }
-                    if has_new_content {
-                        self.send_update(context, &mut delivery);
-                    }
-                    self.buffer.insert(delivery);
-                    // A new priority may have reordered the buffer.
-                    index = 0;
-                }
-                None if delivery.is_of_campaign() => self.settle(context, index, Ending::because(State::Withdrawn, Reason::Publisher)),
-                _ => index += 1,
+/// Applies campaign edits and withdrawals to the user's listings and open deliveries.
+pub(crate) fn apply_campaign_changes(user: &mut User, context: &mut Context<'_>) {
+    if !user.evaluated_change.is_complete_at(context.campaigns.changes())
+        && let Some(profile) = &mut user.profile
+    {
+        profile.listed.retain(|listing| context.campaigns.is_current(&listing.id, listing.campaign_number));
+    }
+    let mut index = 0;
+    while user.buffer.campaign_count() > 0 && index < user.buffer.len() {
+        let delivery = user.buffer.get(index);
+        match context.campaigns.due_of(delivery) {
+            // The first offer raced with an edit that assumed there was none, so the user starts again.
+            Some(due) if !due.is_deliverable || delivery.state > State::Queued && !has_same_flow(&delivery.content, &due.content) => {
+                user.settle(context, index, Ending::because(State::Withdrawn, Reason::Reset));
             }
+            Some(due) if delivery.is_of_campaign() && !is_up_to_date(delivery, &due, context.settings.window_length) => {
+                let mut delivery = user.buffer.remove(index);
+                let has_new_content = delivery.content.revision() != due.content.revision();
+                let unseen_after = delivery.content.unseen_after();
+                (delivery.closes_at, delivery.expires_at) = ends(&due, delivery.published_at, context.settings.window_length);
+                delivery.replace_content(due.content, context.settings.version);
+                if context.settings.version.campaign_edit_moves_unseen() {
+                    delivery.reschedule_unseen(unseen_after, context.at);
+                }
+                if has_new_content {
+                    user.send_update(context, &mut delivery);
+                }
+                user.buffer.insert(delivery);
+                // A new priority may have reordered the buffer.
+                index = 0;
+            }
+            None if delivery.is_of_campaign() => user.settle(context, index, Ending::because(State::Withdrawn, Reason::Publisher)),
+            _ => index += 1,
         }
     }
+}
 
-    /// Returns whether a campaign change may affect the user and has not been applied yet.
-    pub fn is_behind_campaigns(&self, campaigns: &Campaigns, settings: &Settings, at: LedgerTime) -> bool {
-        let may_get_more = !self.evaluated_change.is_complete_at(campaigns.changes())
-            && (self.devices.is_present() || self.has_pending_listing(campaigns, at, settings.version));
-        let has_old_request = self.buffer.iter().any(|delivery| delivery.has_old_request(settings.version));
-        may_get_more || has_old_request || self.has_outdated_deliveries(campaigns, settings.window_length)
+/// Returns whether a campaign change may affect the user and has not been applied yet.
+pub(crate) fn is_behind_campaigns(user: &User, campaigns: &Campaigns, settings: &Settings, at: LedgerTime) -> bool {
+    let may_get_more = !user.evaluated_change.is_complete_at(campaigns.changes())
+        && (user.devices.is_present() || has_pending_listing(user, campaigns, at, settings.version));
+    let has_old_request = user.buffer.iter().any(|delivery| delivery.has_old_request(settings.version));
+    may_get_more || has_old_request || has_outdated_deliveries(&user.buffer, campaigns, settings.window_length)
+}
+
+/// Returns whether a listing needs work while the user is offline: its campaign is due for delivery, or is gone and
+/// the listing can be removed.
+fn has_pending_listing(user: &User, campaigns: &Campaigns, at: LedgerTime, version: Version) -> bool {
+    let mut listed = user.profile.iter().flat_map(|profile| &profile.listed);
+    listed.any(|Listing { id, campaign_number, .. }| {
+        let runs = || campaigns.is_running_with_list(id, at) && !has_received(user, campaigns, at, version, id);
+        !version.sweep_checks_listings() || !campaigns.is_current(id, *campaign_number) || runs()
+    })
+}
+
+/// Marks a connected user as visited even if a delivery has to wait, so that the sweep moves on to other users.
+pub(crate) fn mark_visited(user: &mut User, context: &Context<'_>) {
+    let changes = context.campaigns.changes();
+    if context.settings.version.sweep_visits_connected_first() && !user.devices.is_empty() && !user.evaluated_change.is_complete_at(changes)
+    {
+        user.evaluated_change = EvaluatedChange::incomplete(changes);
     }
+}
 
-    /// Returns whether a listing needs work while the user is offline: its campaign is due for delivery, or is gone and
-    /// the listing can be removed.
-    fn has_pending_listing(&self, campaigns: &Campaigns, at: LedgerTime, version: Version) -> bool {
-        let mut listed = self.profile.iter().flat_map(|profile| &profile.listed);
-        listed.any(|Listing { id, campaign_number, .. }| {
-            let runs = || campaigns.is_running_with_list(id, at) && !self.has_received(campaigns, at, version, id);
-            !version.sweep_checks_listings() || !campaigns.is_current(id, *campaign_number) || runs()
-        })
+/// Returns whether any campaign delivery differs from the current state of its campaign.
+pub(crate) fn has_outdated_deliveries(buffer: &ReplayBuffer, campaigns: &Campaigns, window_length: Millis) -> bool {
+    let is_outdated = |delivery: &Delivery| {
+        delivery.is_of_campaign() && campaigns.due_of(delivery).is_none_or(|due| !is_up_to_date(delivery, &due, window_length))
+    };
+    buffer.campaign_count() > 0 && buffer.iter().any(is_outdated)
+}
+
+/// Creates a delivery for each running campaign that targets the user and has not been delivered yet.
+pub(crate) fn join_campaigns(user: &mut User, context: &mut Context<'_>) {
+    if user.evaluated_change.is_complete_at(context.campaigns.changes()) || !user.may_get_campaigns() {
+        return;
     }
-
-    /// Returns the number of campaigns that list the user.
-    pub fn listings_count(&self) -> usize {
-        self.profile.as_ref().map_or(0, |profile| profile.listed.len())
+    // Wait for a merge in progress, because the old ID may already have settled these campaigns.
+    if user.merge_wait_until(context.settings).is_some_and(|until| until > context.at) {
+        return;
     }
-
-    /// Returns the campaign change count at the user's last visit, whether or not every delivery could be created.
-    pub fn visited_change(&self) -> u64 {
-        self.evaluated_change.change_count()
-    }
-
-    /// Marks a connected user as visited even if a delivery has to wait, so that the sweep moves on to other users.
-    pub fn mark_visited(&mut self, context: &Context<'_>) {
-        let changes = context.campaigns.changes();
-        if context.settings.version.sweep_visits_connected_first()
-            && !self.devices.is_empty()
-            && !self.evaluated_change.is_complete_at(changes)
-        {
-            self.evaluated_change = EvaluatedChange::incomplete(changes);
+    let (mut selected, bytes_before) = (context.campaigns.for_user(&eligibility::subject_of(user, context)), user.participations.bytes());
+    selected.sort_by_key(|id| !context.campaigns.followed.contains(id));
+    for id in selected {
+        if !may_receive(user, context.campaigns, context.at, context.settings.version, &id) {
+            continue;
         }
-    }
-
-    /// Returns whether any campaign delivery differs from the current state of its campaign.
-    pub fn has_outdated_deliveries(&self, campaigns: &Campaigns, window_length: Millis) -> bool {
-        let is_outdated = |delivery: &Delivery| {
-            delivery.is_of_campaign() && campaigns.due_of(delivery).is_none_or(|due| !is_up_to_date(delivery, &due, window_length))
-        };
-        self.buffer.campaign_count() > 0 && self.buffer.iter().any(is_outdated)
-    }
-
-    /// Returns whether the user is connected or listed, and so can receive campaigns.
-    pub fn may_get_campaigns(&self) -> bool {
-        self.devices.is_present() || self.profile.as_ref().is_some_and(|profile| !profile.listed.is_empty())
-    }
-
-    /// Creates a delivery for each running campaign that targets the user and has not been delivered yet.
-    pub fn join_campaigns(&mut self, context: &mut Context<'_>) {
-        if self.evaluated_change.is_complete_at(context.campaigns.changes()) || !self.may_get_campaigns() {
+        if user.buffer.of(&id).next().is_some() {
+            requests::make_ordinary(user, context, &id);
+            continue;
+        }
+        // Every attach repeats this evaluation. A listed user's delivery waits for a matching device instead.
+        let is_listed = context.campaigns.is_running_with_list(&id, context.at);
+        if !is_listed && !context.campaigns.device_filter(&id, context.at, context.settings.version).accepts_any(&user.devices) {
+            continue;
+        }
+        // Retry on the next command, when there may be room.
+        if user.reserve_campaign_delivery(context).is_err() {
             return;
         }
-        // Wait for a merge in progress, because the old ID may already have settled these campaigns.
-        if self.merge_wait_until(context.settings).is_some_and(|until| until > context.at) {
-            return;
+        unfinished::clear(&mut user.participations, context, &id);
+        create_campaign_delivery(user, context, &id);
+        // Another campaign may require or exclude the variant that was just assigned.
+        if user.participations.bytes() > bytes_before && context.campaigns.followed.contains(&id) {
+            return join_campaigns(user, context);
         }
-        let (mut selected, bytes_before) = (context.campaigns.for_user(&self.subject(context)), self.participations.bytes());
-        selected.sort_by_key(|id| !context.campaigns.followed.contains(id));
-        for id in selected {
-            if !self.may_receive(context.campaigns, context.at, context.settings.version, &id) {
-                continue;
-            }
-            if self.buffer.of(&id).next().is_some() {
-                self.make_ordinary(context, &id);
-                continue;
-            }
-            // Every attach repeats this evaluation. A listed user's delivery waits for a matching device instead.
-            let is_listed = context.campaigns.is_running_with_list(&id, context.at);
-            if !is_listed && !context.campaigns.device_filter(&id, context.at, context.settings.version).accepts_any(&self.devices) {
-                continue;
-            }
-            // Retry on the next command, when there may be room.
-            if self.reserve_campaign_delivery(context).is_err() {
-                return;
-            }
-            self.clear_unfinished(context, &id);
-            self.create_campaign_delivery(context, &id);
-            // Another campaign may require or exclude the variant that was just assigned.
-            if self.participations.bytes() > bytes_before && context.campaigns.followed.contains(&id) {
-                return self.join_campaigns(context);
-            }
-        }
-        self.schedule_follow_ups(context);
-        self.evaluated_change = EvaluatedChange::complete(context.campaigns.changes());
     }
+    follow_up::schedule(user, context);
+    user.evaluated_change = EvaluatedChange::complete(context.campaigns.changes());
+}
 
-    /// Returns whether an open delivery, a record of this ID or the control group blocks the campaign.
-    pub(crate) fn has_received(&self, campaigns: &Campaigns, at: LedgerTime, version: Version, id: &EngagementId) -> bool {
-        self.buffer.of(id).next().is_some() || !self.may_receive(campaigns, at, version, id)
+/// Returns whether an open delivery, a record of this ID or the control group blocks the campaign.
+pub(crate) fn has_received(user: &User, campaigns: &Campaigns, at: LedgerTime, version: Version, id: &EngagementId) -> bool {
+    user.buffer.of(id).next().is_some() || !may_receive(user, campaigns, at, version, id)
+}
+
+/// The opposite of [`has_received`], except that a delivery which only a request has opened blocks nothing.
+pub(crate) fn may_receive(user: &User, campaigns: &Campaigns, at: LedgerTime, version: Version, id: &EngagementId) -> bool {
+    let is_blocked = user.spreads.iter().any(|spread| spread.is_of(id))
+        || user.buffer.of(id).any(|delivery| !delivery.is_on_demand())
+        || user.settled.of(id).any(|record| record.blocks_campaign(campaigns, at, version))
+        || !user.participations.is_empty()
+            && campaigns.get(id).is_some_and(|campaign| experiments::is_in_control(&user.participations, campaign));
+    !is_blocked
+}
+
+/// Removes the record of a delivery that expired before the user's turn. Returns whether that delivery had been
+/// offered, or `None` if there is no such record.
+fn remove_premature_record(user: &mut User, context: &mut Context<'_>, due: &Due) -> Option<bool> {
+    let (id, version) = (due.content.id(), context.settings.version);
+    let is_early = |record: &Settled| {
+        record.campaign_delivery.is_some_and(|past| due.content.campaign() == Some(past.campaign_number))
+            && context.campaigns.expired_prematurely(&id, record, version)
+    };
+    let early = user.settled.of(&id).find(is_early)?;
+    user.remove_record(context, &early);
+    if early.data.is_some_and(|data| data.is_target_missing) {
+        context.campaigns.count(&due.content, |totals| totals.add_missing(early.step, -1));
     }
+    early.campaign_delivery.map(|past| past.was_offered)
+}
 
-    /// The opposite of [`User::has_received`], except that a delivery which only a request has opened blocks nothing.
-    pub(crate) fn may_receive(&self, campaigns: &Campaigns, at: LedgerTime, version: Version, id: &EngagementId) -> bool {
-        let is_blocked = self.spreads.iter().any(|spread| spread.is_of(id))
-            || self.buffer.of(id).any(|delivery| !delivery.is_on_demand())
-            || self.settled.of(id).any(|record| record.blocks_campaign(campaigns, at, version))
-            || !self.participations.is_empty() && campaigns.get(id).is_some_and(|campaign| self.is_in_control(campaign));
-        !is_blocked
+/// Ends a control user's wait for a campaign.
+fn hold_back(user: &mut User, context: &mut Context<'_>, content: &Content) {
+    triggers::finish(user, content.campaign());
+    let mut listed = user.profile.iter_mut().flat_map(|profile| &mut profile.listed);
+    if let Some(listing) = listed.find(|listing| content.campaign() == Some(listing.campaign_number) && listing.is_waiting) {
+        listing.is_waiting = false;
+        context.campaigns.count(content, |totals| totals.waiting -= 1);
     }
+}
 
-    /// Removes the record of a delivery that expired before the user's turn. Returns whether that delivery had been
-    /// offered, or `None` if there is no such record.
-    fn remove_premature_record(&mut self, context: &mut Context<'_>, due: &Due) -> Option<bool> {
-        let (id, version) = (due.content.id(), context.settings.version);
-        let is_early = |record: &Settled| {
-            record.campaign_delivery.is_some_and(|past| due.content.campaign() == Some(past.campaign_number))
-                && context.campaigns.expired_prematurely(&id, record, version)
-        };
-        let early = self.settled.of(&id).find(is_early)?;
-        self.remove_record(context, &early);
-        if early.data.is_some_and(|data| data.is_target_missing) {
-            context.campaigns.count(&due.content, |totals| totals.add_missing(early.step, -1));
-        }
-        early.campaign_delivery.map(|past| past.was_offered)
+/// Assigns the user and creates the delivery. Control users pass the same checks first, so the arms are comparable.
+pub(super) fn create_campaign_delivery(user: &mut User, context: &mut Context<'_>, id: &EngagementId) {
+    let experiment = context.campaigns.get(id).filter(|campaign| campaign.is_experiment()).cloned();
+    let arm = experiment.and_then(|campaign| experiments::assign(&mut user.participations, context, &campaign));
+    let Some(due) = context.campaigns.due(id, arm) else { return };
+    if !due.is_deliverable {
+        return hold_back(user, context, &due.content);
     }
-
-    /// Ends a control user's wait for a campaign.
-    fn hold_back(&mut self, context: &mut Context<'_>, content: &Content) {
-        self.finish_trigger(content.campaign());
-        let mut listed = self.profile.iter_mut().flat_map(|profile| &mut profile.listed);
-        if let Some(listing) = listed.find(|listing| content.campaign() == Some(listing.campaign_number) && listing.is_waiting) {
+    let ended_early = remove_premature_record(user, context, &due);
+    user.last_sequence += 1;
+    let window = context.next_window();
+    let (closes_at, expires_at) = ends(&due, context.at, context.settings.window_length);
+    let spread = Spread {
+        sequence: user.last_sequence,
+        window,
+        published_at: context.at,
+        closes_at,
+        expires_at,
+        has_deliveries: false,
+        ended: None,
+        content: due.content.clone(),
+    };
+    user.buffer.insert(Delivery { arm, ..spread.into_delivery() });
+    triggers::mark_delivered(user, due.content.campaign());
+    context.report(OutcomeKind::Published, OutcomeSubject { arm, ..OutcomeSubject::engagement(id.clone(), Some(window)) });
+    let listing = user.profile.as_mut().and_then(|profile| {
+        profile.listed.iter_mut().find(|listing| due.content.campaign() == Some(listing.campaign_number) && listing.is_waiting)
+    });
+    match listing {
+        // The user has counted as waiting since being listed.
+        Some(listing) => {
             listing.is_waiting = false;
-            context.campaigns.count(content, |totals| totals.waiting -= 1);
+            context.campaigns.count(&due.content, |totals| {
+                totals.expired -= i64::from(ended_early.is_some());
+                totals.offered -= i64::from(ended_early == Some(true));
+            });
         }
-    }
-
-    /// Assigns the user and creates the delivery. Control users pass the same checks first, so the arms are comparable.
-    pub(super) fn create_campaign_delivery(&mut self, context: &mut Context<'_>, id: &EngagementId) {
-        let experiment = context.campaigns.get(id).filter(|campaign| campaign.is_experiment()).cloned();
-        let arm = experiment.and_then(|campaign| self.assign(context, &campaign));
-        let Some(due) = context.campaigns.due(id, arm) else { return };
-        if !due.is_deliverable {
-            return self.hold_back(context, &due.content);
-        }
-        let ended_early = self.remove_premature_record(context, &due);
-        self.last_sequence += 1;
-        let window = context.next_window();
-        let (closes_at, expires_at) = ends(&due, context.at, context.settings.window_length);
-        let spread = Spread {
-            sequence: self.last_sequence,
-            window,
-            published_at: context.at,
-            closes_at,
-            expires_at,
-            has_deliveries: false,
-            ended: None,
-            content: due.content.clone(),
-        };
-        self.buffer.insert(Delivery { arm, ..spread.into_delivery() });
-        self.mark_delivered(due.content.campaign());
-        context.report(OutcomeKind::Published, OutcomeSubject { arm, ..OutcomeSubject::engagement(id.clone(), Some(window)) });
-        let listing = self.profile.as_mut().and_then(|profile| {
-            profile.listed.iter_mut().find(|listing| due.content.campaign() == Some(listing.campaign_number) && listing.is_waiting)
-        });
-        match listing {
-            // The user has counted as waiting since being listed.
-            Some(listing) => {
-                listing.is_waiting = false;
-                context.campaigns.count(&due.content, |totals| {
-                    totals.expired -= i64::from(ended_early.is_some());
-                    totals.offered -= i64::from(ended_early == Some(true));
-                });
+        None => context.campaigns.count(&due.content, |totals| match ended_early {
+            // Replace the expired delivery in the totals, so that the user is counted once.
+            Some(was_offered) => {
+                totals.moved(State::Expired, State::Queued);
+                totals.offered -= i64::from(was_offered);
             }
-            None => context.campaigns.count(&due.content, |totals| match ended_early {
-                // Replace the expired delivery in the totals, so that the user is counted once.
-                Some(was_offered) => {
-                    totals.moved(State::Expired, State::Queued);
-                    totals.offered -= i64::from(was_offered);
-                }
-                None => totals.waiting += 1,
-            }),
-        }
+            None => totals.waiting += 1,
+        }),
     }
+}
 
-    /// Adds the user to a campaign's list.
-    pub fn list(&mut self, context: &mut Context<'_>, id: &EngagementId) -> ListReply {
-        let campaign_number = match context.campaigns.listing(id, context.at) {
-            Listable::Number(campaign_number) => campaign_number,
-            Listable::Unknown => return ListReply::Unknown,
-            Listable::Ended => return ListReply::Ended,
-            Listable::NotByName => return ListReply::NotByName,
-        };
-        let is_waiting = !self.has_received(context.campaigns, context.at, context.settings.version, id);
-        let profile = self.profile.get_or_insert_default();
-        if profile.is_listed(campaign_number) {
-            return ListReply::Duplicate;
-        }
-        if profile.listed.len() >= listings_max(context.settings.version) {
-            return ListReply::Full;
-        }
-        profile.listed.push(Listing { id: id.clone(), campaign_number, is_waiting });
-        context.campaigns.count_of(id, campaign_number, |totals| {
-            totals.listed += 1;
-            totals.waiting += i64::from(is_waiting);
-        });
-        self.evaluated_change.invalidate();
-        ListReply::Listed
+/// Adds the user to a campaign's list.
+pub(crate) fn list(user: &mut User, context: &mut Context<'_>, id: &EngagementId) -> ListReply {
+    let campaign_number = match context.campaigns.listing(id, context.at) {
+        Listable::Number(campaign_number) => campaign_number,
+        Listable::Unknown => return ListReply::Unknown,
+        Listable::Ended => return ListReply::Ended,
+        Listable::NotByName => return ListReply::NotByName,
+    };
+    let is_waiting = !has_received(user, context.campaigns, context.at, context.settings.version, id);
+    let profile = user.profile.get_or_insert_default();
+    if profile.is_listed(campaign_number) {
+        return ListReply::Duplicate;
     }
+    if profile.listed.len() >= listings_max(context.settings.version) {
+        return ListReply::Full;
+    }
+    profile.listed.push(Listing { id: id.clone(), campaign_number, is_waiting });
+    context.campaigns.count_of(id, campaign_number, |totals| {
+        totals.listed += 1;
+        totals.waiting += i64::from(is_waiting);
+    });
+    user.evaluated_change.invalidate();
+    ListReply::Listed
+}
 
-    /// Takes over a listing from a merged ID.
-    pub fn receive_listing(&mut self, context: &mut Context<'_>, Listing { id, campaign_number, is_waiting }: Listing) {
-        let has_received = self.has_received(context.campaigns, context.at, context.settings.version, &id);
-        let profile = self.profile.get_or_insert_default();
-        let is_new = !profile.is_listed(campaign_number) && profile.listed.len() < listings_max(context.settings.version);
-        let still_waits = is_waiting && is_new && !has_received;
-        if is_waiting && !still_waits {
-            context.campaigns.count_of(&id, campaign_number, |totals| totals.moved(State::Queued, State::Withdrawn));
-        }
-        if is_new {
-            profile.listed.push(Listing { id, campaign_number, is_waiting: still_waits });
-        }
+/// Takes over a listing from a merged ID.
+pub(crate) fn receive_listing(user: &mut User, context: &mut Context<'_>, Listing { id, campaign_number, is_waiting }: Listing) {
+    let has_received = has_received(user, context.campaigns, context.at, context.settings.version, &id);
+    let profile = user.profile.get_or_insert_default();
+    let is_new = !profile.is_listed(campaign_number) && profile.listed.len() < listings_max(context.settings.version);
+    let still_waits = is_waiting && is_new && !has_received;
+    if is_waiting && !still_waits {
+        context.campaigns.count_of(&id, campaign_number, |totals| totals.moved(State::Queued, State::Withdrawn));
     }
+    if is_new {
+        profile.listed.push(Listing { id, campaign_number, is_waiting: still_waits });
+    }
+}
 
-    /// Removes an erased user from all lists, and counts waiting listings as dropped.
-    pub fn leave_lists(&mut self, context: &mut Context<'_>) {
-        let listed = self.profile.as_mut().map(|profile| std::mem::take(&mut profile.listed));
-        for Listing { id, campaign_number, is_waiting } in listed.into_iter().flatten() {
-            if is_waiting {
-                context.campaigns.count_of(&id, campaign_number, |totals| totals.moved(State::Queued, State::Dropped));
-            }
+/// Removes an erased user from all lists, and counts waiting listings as dropped.
+pub(crate) fn leave_lists(user: &mut User, context: &mut Context<'_>) {
+    let listed = user.profile.as_mut().map(|profile| std::mem::take(&mut profile.listed));
+    for Listing { id, campaign_number, is_waiting } in listed.into_iter().flatten() {
+        if is_waiting {
+            context.campaigns.count_of(&id, campaign_number, |totals| totals.moved(State::Queued, State::Dropped));
         }
     }
+}
 
-    /// Returns the user's values if the delivery's campaign is personalised. A token tag overrides an attribute.
-    pub(crate) fn personal_values(&self, campaigns: &Campaigns, delivery: &Delivery) -> Option<PersonalValues> {
-        let campaign = (delivery.is_of_campaign() || delivery.is_test).then(|| campaigns.get(&delivery.id()))??;
-        let names = Some(&campaign.spec().options.personalize).filter(|names| !names.is_empty())?;
-        let tags = self.profile.as_ref().and_then(|profile| profile.tags.as_ref()).map(Attributes::from_tags);
-        let value = |name: &str| tags.as_ref().and_then(|tags| tags.get(name)).or_else(|| self.targeting()?.attributes.get(name)).cloned();
-        Some(PersonalValues(names.iter().map(|name| (name.clone(), value(name))).collect()))
-    }
+/// Returns the user's values if the delivery's campaign is personalised. A token tag overrides an attribute.
+pub(crate) fn personal_values(user: &User, campaigns: &Campaigns, delivery: &Delivery) -> Option<PersonalValues> {
+    let campaign = (delivery.is_of_campaign() || delivery.is_test).then(|| campaigns.get(&delivery.id()))??;
+    let names = Some(&campaign.spec().options.personalize).filter(|names| !names.is_empty())?;
+    let tags = user.profile.as_ref().and_then(|profile| profile.tags.as_ref()).map(Attributes::from_tags);
+    let value = |name: &str| tags.as_ref().and_then(|tags| tags.get(name)).or_else(|| user.targeting()?.attributes.get(name)).cloned();
+    Some(PersonalValues(names.iter().map(|name| (name.clone(), value(name))).collect()))
 }
 
 /// Returns `closes_at` and `expires_at` for a campaign delivery.

@@ -10,9 +10,8 @@ use crate::ledger::campaign::registry::{Campaigns, has_started};
 use crate::ledger::model::content::Content;
 use crate::ledger::model::effect::{Action, WithdrawReason};
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::user::context::Context;
-use crate::ledger::user::state::User;
-use crate::ledger::user::state::delivery::Delivery;
+use crate::ledger::user::state::buffer::ReplayBuffer;
+use crate::ledger::user::{Context, Delivery, User};
 
 impl Delivery {
     /// Returns the reason for taking the delivery from a device while it stays open.
@@ -26,58 +25,56 @@ impl Delivery {
     }
 }
 
-impl User {
-    pub(super) fn subject<'a>(&'a self, context: &'a Context<'_>) -> Subject<'a> {
-        Subject::of(context.user, self, context.campaigns, context.at, context.settings.version)
-    }
+pub(super) fn subject_of<'a>(user: &'a User, context: &'a Context<'_>) -> Subject<'a> {
+    Subject::of(context.user, user, context.campaigns, context.at, context.settings.version)
+}
 
-    /// Returns whether a delivery may still be offered. Once the user has begun it, the user may always finish it.
-    pub fn is_still_targeted(&self, context: &Context<'_>, delivery: &Delivery) -> bool {
-        is_targeted(&self.subject(context), context, delivery)
-    }
+/// Returns whether a delivery may still be offered. Once the user has begun it, the user may always finish it.
+pub(crate) fn is_still_targeted(user: &User, context: &Context<'_>, delivery: &Delivery) -> bool {
+    is_targeted(&subject_of(user, context), context, delivery)
+}
 
-    /// Returns whether no device may keep the delivery.
-    pub fn is_ineligible_for(&self, context: &Context<'_>, delivery: &Delivery) -> bool {
-        context.settings.version.requires_eligibility_until_shown() && !self.is_still_targeted(context, delivery)
-    }
+/// Returns whether no device may keep the delivery.
+pub(crate) fn is_ineligible_for(user: &User, context: &Context<'_>, delivery: &Delivery) -> bool {
+    context.settings.version.requires_eligibility_until_shown() && !is_still_targeted(user, context, delivery)
+}
 
-    /// Returns whether the user has an unseen delivery that waits for the campaign's trigger, after an edit of the
-    /// trigger.
-    pub fn waits_for_trigger(&self, context: &Context<'_>, campaign: &Campaign) -> bool {
-        context.settings.version.requires_eligibility_until_shown()
-            && self.buffer.of(campaign.id()).any(Delivery::depends_on_eligibility)
-            && !self.subject(context).is_triggered(campaign)
-    }
+/// Returns whether the user has an unseen delivery that waits for the campaign's trigger, after an edit of the
+/// trigger.
+pub(crate) fn waits_for_trigger(user: &User, context: &Context<'_>, campaign: &Campaign) -> bool {
+    context.settings.version.requires_eligibility_until_shown()
+        && user.buffer.of(campaign.id()).any(Delivery::depends_on_eligibility)
+        && !subject_of(user, context).is_triggered(campaign)
+}
 
-    /// Withdraws the offers that the user is no longer eligible for, and schedules the next check that depends on time.
-    ///
-    /// A holder on a lease cannot receive a withdraw. It is checked when it reattaches.
-    pub fn withdraw_ineligible(&mut self, context: &mut Context<'_>) {
-        let may_hold_offers = self.buffer.campaign_count() > 0 && self.devices.attached_count() > 0;
-        if !may_hold_offers || !context.settings.version.requires_eligibility_until_shown() {
-            return;
-        }
-        let subject = self.subject(context);
-        let is_ineligible = |delivery: &Delivery| !delivery.holders().is_empty() && !is_targeted(&subject, context, delivery);
-        let ineligible: Vec<usize> = (0..self.buffer.len()).filter(|index| is_ineligible(self.buffer.get(*index))).collect();
-        if let Some(at) = self.next_eligibility_change(&subject, context) {
-            self.evaluate_campaigns_at(at);
-        }
-        for index in ineligible {
-            let delivery = self.buffer.get_mut(index);
-            for holder in delivery.holders().to_vec() {
-                let Some(connection) = self.devices.connection_of(&holder.device) else { continue };
-                let (id, window, reason, at) = (delivery.id(), delivery.window, delivery.release_reason(context), context.at);
-                context.send(connection, Action::Withdraw { id, window, reason, at });
-                delivery.demote_holder(&holder.device);
-            }
+/// Withdraws the offers that the user is no longer eligible for, and schedules the next check that depends on time.
+///
+/// A holder on a lease cannot receive a withdraw. It is checked when it reattaches.
+pub(crate) fn withdraw_ineligible(user: &mut User, context: &mut Context<'_>) {
+    let may_hold_offers = user.buffer.campaign_count() > 0 && user.devices.attached_count() > 0;
+    if !may_hold_offers || !context.settings.version.requires_eligibility_until_shown() {
+        return;
+    }
+    let subject = subject_of(user, context);
+    let is_ineligible = |delivery: &Delivery| !delivery.holders().is_empty() && !is_targeted(&subject, context, delivery);
+    let ineligible: Vec<usize> = (0..user.buffer.len()).filter(|index| is_ineligible(user.buffer.get(*index))).collect();
+    if let Some(at) = next_eligibility_change(&user.buffer, &subject, context) {
+        user.evaluate_campaigns_at(at);
+    }
+    for index in ineligible {
+        let delivery = user.buffer.get_mut(index);
+        for holder in delivery.holders().to_vec() {
+            let Some(connection) = user.devices.connection_of(&holder.device) else { continue };
+            let (id, window, reason, at) = (delivery.id(), delivery.window, delivery.release_reason(context), context.at);
+            context.send(connection, Action::Withdraw { id, window, reason, at });
+            delivery.demote_holder(&holder.device);
         }
     }
+}
 
-    fn next_eligibility_change(&self, subject: &Subject<'_>, context: &Context<'_>) -> Option<LedgerTime> {
-        let unseen = self.buffer.iter().filter(|delivery| delivery.depends_on_eligibility());
-        unseen.filter_map(|delivery| subject.next_audience_change(&context.campaigns.of(&delivery.content)?.snapshot.campaign)).min()
-    }
+fn next_eligibility_change(buffer: &ReplayBuffer, subject: &Subject<'_>, context: &Context<'_>) -> Option<LedgerTime> {
+    let unseen = buffer.iter().filter(|delivery| delivery.depends_on_eligibility());
+    unseen.filter_map(|delivery| subject.next_audience_change(&context.campaigns.of(&delivery.content)?.snapshot.campaign)).min()
 }
 
 fn is_targeted(subject: &Subject<'_>, context: &Context<'_>, delivery: &Delivery) -> bool {

@@ -8,8 +8,9 @@ use serde_json::json;
 use time::OffsetDateTime;
 
 use super::deletion::AnswerSource;
-use super::participation::Participation;
+use super::participation::{Participation, Participations};
 use super::selection::Subject;
+use super::{eligibility, experiments, requests, unfinished};
 use crate::ledger::campaign::experiment::Arm;
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::campaign::{Audience, Campaign, CampaignState};
@@ -25,9 +26,7 @@ use crate::ledger::responses::question_map::{Origin, QuestionMap};
 use crate::ledger::responses::questions::{Question, valid_answers};
 use crate::ledger::targeting::attributes::Value;
 use crate::ledger::targeting::condition::{Condition, Inputs};
-use crate::ledger::user::context::Context;
-use crate::ledger::user::state::User;
-use crate::ledger::user::state::settled::Settled;
+use crate::ledger::user::{Context, Settled, User};
 
 /// Maximum number of questions whose answers a campaign remembers.
 pub const REMEMBER_MAX: usize = 4;
@@ -150,135 +149,134 @@ impl Campaign {
     }
 }
 
-impl User {
-    /// Stores the result of a settled delivery if its campaign remembers answers. `data` answers this revision.
-    pub(crate) fn remember_answers(&mut self, context: &Context<'_>, record: &Settled, data: Option<&Payload>, revision: u64) {
-        let campaigns: &Campaigns = context.campaigns;
-        self.reevaluate_follow_ups(campaigns, &record.id);
-        let Some(stored) = campaigns.by_id.get(&record.id).filter(|stored| !stored.remembered.is_empty()) else { return };
-        let Some(data) = data else { return self.store_result(context, record, Vec::new(), None) };
-        let Some(map) = campaigns.question_map(&record.id, context.settings.version) else {
-            return self.store_result(context, record, valid_answers(&stored.remembered, data), None);
-        };
-        let campaign = &stored.snapshot.campaign;
-        let is_remembered = |question: &&Question| question.can_be_remembered() && campaign.spec().options.remember.contains(&question.id);
-        let questions: Vec<Question> =
-            map.questions_seen(&campaign.origin(revision, record.arm)).iter().filter(is_remembered).cloned().collect();
-        self.store_result(context, record, valid_answers(&questions, data), Some(revision));
-    }
+/// Stores the result of a settled delivery if its campaign remembers answers. `data` answers this revision.
+pub(crate) fn remember_answers(user: &mut User, context: &Context<'_>, record: &Settled, data: Option<&Payload>, revision: u64) {
+    let campaigns: &Campaigns = context.campaigns;
+    reevaluate(user, campaigns, &record.id);
+    let Some(stored) = campaigns.by_id.get(&record.id).filter(|stored| !stored.remembered.is_empty()) else { return };
+    let Some(data) = data else { return store_result(user, context, record, Vec::new(), None) };
+    let Some(map) = campaigns.question_map(&record.id, context.settings.version) else {
+        return store_result(user, context, record, valid_answers(&stored.remembered, data), None);
+    };
+    let campaign = &stored.snapshot.campaign;
+    let is_remembered = |question: &&Question| question.can_be_remembered() && campaign.spec().options.remember.contains(&question.id);
+    let questions: Vec<Question> =
+        map.questions_seen(&campaign.origin(revision, record.arm)).iter().filter(is_remembered).cloned().collect();
+    store_result(user, context, record, valid_answers(&questions, data), Some(revision));
+}
 
-    /// Stores the results that follow-ups and checklists need from the records that expire now.
-    pub(crate) fn keep_followed_results(&mut self, context: &Context<'_>) {
-        let in_checklists = context.campaigns.in_checklists.iter().filter(|_| context.settings.version.keeps_ticks());
-        let records = context.campaigns.followed.iter().chain(in_checklists).flat_map(|id| self.settled.of(id));
-        let expiring: Vec<Settled> = records.filter(|record| record.times.forget_at(context.settings.window_carry) <= context.at).collect();
-        expiring.iter().for_each(|record| self.store_result(context, record, Vec::new(), None));
-    }
+/// Stores the results that follow-ups and checklists need from the records that expire now.
+pub(crate) fn keep_followed_results(user: &mut User, context: &Context<'_>) {
+    let in_checklists = context.campaigns.in_checklists.iter().filter(|_| context.settings.version.keeps_ticks());
+    let records = context.campaigns.followed.iter().chain(in_checklists).flat_map(|id| user.settled.of(id));
+    let expiring: Vec<Settled> = records.filter(|record| record.times.forget_at(context.settings.window_carry) <= context.at).collect();
+    expiring.iter().for_each(|record| store_result(user, context, record, Vec::new(), None));
+}
 
-    fn store_result(&mut self, context: &Context<'_>, record: &Settled, answers: Vec<(String, Value)>, revision: Option<u64>) {
-        let Some(campaign) = context.campaigns.get(&record.id).filter(|campaign| campaign.keeps_user_state()) else { return };
-        if self.is_abandoned_repeat(campaign, record, context.settings.version) {
-            return;
+fn store_result(user: &mut User, context: &Context<'_>, record: &Settled, answers: Vec<(String, Value)>, revision: Option<u64>) {
+    let Some(campaign) = context.campaigns.get(&record.id).filter(|campaign| campaign.keeps_user_state()) else { return };
+    if is_abandoned_repeat(user, campaign, record, context.settings.version) {
+        return;
+    }
+    let seen = revision.filter(|_| !answers.is_empty()).map(|revision| (revision, record.arm));
+    let version = context.settings.version;
+    let source = AnswerSource::of(record).filter(|_| revision.is_some() && version.deletes_exactly());
+    let mut result = CampaignResult::of(record, campaign).map(|result| CampaignResult { answers, seen, source, ..result });
+    // The answers of an earlier delivery stay while its response is the one that counts, and so does their deletion.
+    let is_deleted_attempt = |other: Settled| other.is_deleted() && other.state != State::Completed && other.is_of_round(context, campaign);
+    let keeps_deletion = || {
+        version.deletes_exactly()
+            && user.participations.get(campaign.number).has_deleted_answers()
+            && requests::records_of(&user.settled, campaign).any(is_deleted_attempt)
+    };
+    let keeps_answers = version.counts_person_once()
+        && !record.has_answers()
+        && (unfinished::current(user, context, campaign).has_responses() || keeps_deletion());
+    user.participations.update(campaign.number, |own| {
+        if let Some((result, earlier)) = result.as_mut().zip(own.result.clone()).filter(|_| keeps_answers) {
+            *result = CampaignResult { state: result.state, at: result.at, ..earlier };
         }
-        let seen = revision.filter(|_| !answers.is_empty()).map(|revision| (revision, record.arm));
-        let version = context.settings.version;
-        let source = AnswerSource::of(record).filter(|_| revision.is_some() && version.deletes_exactly());
-        let mut result = CampaignResult::of(record, campaign).map(|result| CampaignResult { answers, seen, source, ..result });
-        // The answers of an earlier delivery stay while its response is the one that counts, and so does their deletion.
-        let is_deleted_attempt =
-            |other: Settled| other.is_deleted() && other.state != State::Completed && other.is_of_round(context, campaign);
-        let keeps_deletion = || {
-            version.deletes_exactly()
-                && self.participations.get(campaign.number).has_deleted_answers()
-                && self.records_of(campaign).any(is_deleted_attempt)
-        };
-        let keeps_answers = version.counts_person_once()
-            && !record.has_answers()
-            && (self.unfinished(context, campaign).has_responses() || keeps_deletion());
-        self.participations.update(campaign.number, |own| {
-            if let Some((result, earlier)) = result.as_mut().zip(own.result.clone()).filter(|_| keeps_answers) {
-                *result = CampaignResult { state: result.state, at: result.at, ..earlier };
-            }
-            own.add_result(result);
-        });
-    }
+        own.add_result(result);
+    });
+}
 
-    /// Returns whether the user has completed the campaign, in any round that the ledger remembers.
-    pub(super) fn has_completed(&self, campaign: &Campaign) -> bool {
-        let recorded = self.settled.of(campaign.id()).filter_map(|record| CampaignResult::of(&record, campaign));
-        let mut results = recorded.chain(self.participations.get(campaign.number).result);
-        campaign.keeps_user_state() && results.any(|result| result.state == State::Completed)
-    }
+/// Returns whether the user has completed the campaign, in any round that the ledger remembers.
+pub(super) fn has_completed(user: &User, campaign: &Campaign) -> bool {
+    let recorded = user.settled.of(campaign.id()).filter_map(|record| CampaignResult::of(&record, campaign));
+    let mut results = recorded.chain(user.participations.get(campaign.number).result);
+    campaign.keeps_user_state() && results.any(|result| result.state == State::Completed)
+}
 
-    /// Returns whether the record must leave an earlier completion as the user's result.
-    fn is_abandoned_repeat(&self, campaign: &Campaign, record: &Settled, version: Version) -> bool {
-        let yields = record.state == State::Withdrawn || record.is_superseded() && record.state != State::Completed;
-        version.requests_lapse() && yields && self.has_completed(campaign)
-    }
+/// Returns whether the record must leave an earlier completion as the user's result.
+fn is_abandoned_repeat(user: &User, campaign: &Campaign, record: &Settled, version: Version) -> bool {
+    let yields = record.state == State::Withdrawn || record.is_superseded() && record.state != State::Completed;
+    version.requests_lapse() && yields && has_completed(user, campaign)
+}
 
-    /// Forces a new evaluation of the campaigns if a follow-up tests this one. Returns whether one does.
-    pub(crate) fn reevaluate_follow_ups(&mut self, campaigns: &Campaigns, id: &EngagementId) -> bool {
-        let is_followed = campaigns.followed.contains(id);
-        if is_followed {
-            self.evaluated_change.invalidate();
+/// Forces a new evaluation of the campaigns if a follow-up tests this one. Returns whether one does.
+pub(crate) fn reevaluate(user: &mut User, campaigns: &Campaigns, id: &EngagementId) -> bool {
+    let is_followed = campaigns.followed.contains(id);
+    if is_followed {
+        user.evaluated_change.invalidate();
+    }
+    is_followed
+}
+
+/// Schedules an evaluation for the time at which a follow-up's delay, such as `"$olderThan": "2d"`, passes.
+pub(super) fn schedule(user: &mut User, context: &Context<'_>) {
+    if context.campaigns.followed.is_empty() {
+        return;
+    }
+    let subject = eligibility::subject_of(user, context);
+    let follow_ups = context.campaigns.active().filter(|campaign| !campaign.spec().audience.followed().is_empty());
+    let running = follow_ups.filter(|campaign| campaign.state(context.at) == CampaignState::Running);
+    if let Some(at) = running.filter_map(|campaign| subject.next_audience_change(campaign)).min() {
+        user.evaluate_campaigns_at(at);
+    }
+}
+
+/// Returns whether a condition tests an answer that was deleted. A negation would otherwise select the user.
+pub(super) fn lacks_tested_answer(participations: &Participations, condition: &Condition, campaigns: &Campaigns) -> bool {
+    condition.followed_ids().iter().any(|id| {
+        campaigns.get(id).is_some_and(|campaign| participations.get(campaign.number).has_deleted_answers())
+            && condition.rules(Some(id)).names().iter().any(|name| name.starts_with(ANSWER_PREFIX))
+    })
+}
+
+/// Returns the fields that `$campaign` can test.
+pub(super) fn history_of(user: &User, campaign: &Campaign, subject: &Subject<'_>) -> Inputs {
+    let mut own = user.participations.get(campaign.number);
+    let records = user.settled.of(campaign.id()).filter(|record| !is_abandoned_repeat(user, campaign, record, subject.version));
+    let is_ranked = subject.version.history_ignores_outranked_results();
+    let is_completion =
+        |record: Settled| record.state == State::Completed && record.blocks_campaign(subject.campaigns, subject.at, subject.version);
+    own.result.take_if(|result| {
+        is_ranked && result.state != State::Completed && requests::records_of(&user.settled, campaign).any(is_completion)
+    });
+    let skips_superseded = is_ranked && own.result.as_ref().is_some_and(CampaignResult::had_answers);
+    records
+        .filter(|record| !(skips_superseded && record.is_superseded()))
+        .for_each(|record| own.add_result(CampaignResult::of(&record, campaign)));
+    let open = user.buffer.of(campaign.id()).map(|delivery| delivery.state).find(|state| *state > State::Queued);
+    let result = own.result.filter(|result| result.has_user_input() || open.is_none());
+    let winner = experiments::arm_after_winner(&user.participations, campaign).filter(|_| result.is_some() || open.is_some());
+    let arm = winner.or(own.assignment.and_then(|assignment| assignment.delivered_arm()));
+    let fields = [
+        ("state", json!(result.as_ref().map(|result| result.state).or(open))),
+        ("at", json!(result.as_ref().and_then(|result| timestamp(result.at)))),
+        ("variant", json!(campaign.variant(arm).map(|variant| &variant.id))),
+    ];
+    let answers = result.filter(|result| !result.answers.is_empty()).into_iter().flat_map(|result| {
+        // An answer from rule version 8 is read against the oldest layout.
+        let (revision, arm) = result.seen.unwrap_or((0, arm));
+        match subject.campaigns.question_map(campaign.id(), subject.version) {
+            Some(map) => with_current_keys(map, &campaign.origin(revision, arm), result.answers),
+            None => result.answers,
         }
-        is_followed
-    }
-
-    /// Schedules an evaluation for the time at which a follow-up's delay, such as `"$olderThan": "2d"`, passes.
-    pub(super) fn schedule_follow_ups(&mut self, context: &Context<'_>) {
-        if context.campaigns.followed.is_empty() {
-            return;
-        }
-        let subject = self.subject(context);
-        let follow_ups = context.campaigns.active().filter(|campaign| !campaign.spec().audience.followed().is_empty());
-        let running = follow_ups.filter(|campaign| campaign.state(context.at) == CampaignState::Running);
-        if let Some(at) = running.filter_map(|campaign| subject.next_audience_change(campaign)).min() {
-            self.evaluate_campaigns_at(at);
-        }
-    }
-
-    /// Returns whether a condition tests an answer that was deleted. A negation would otherwise select the user.
-    pub(super) fn lacks_tested_answer(&self, condition: &Condition, campaigns: &Campaigns) -> bool {
-        condition.followed_ids().iter().any(|id| {
-            campaigns.get(id).is_some_and(|campaign| self.participations.get(campaign.number).has_deleted_answers())
-                && condition.rules(Some(id)).names().iter().any(|name| name.starts_with(ANSWER_PREFIX))
-        })
-    }
-
-    /// Returns the fields that `$campaign` can test.
-    pub(super) fn history(&self, campaign: &Campaign, subject: &Subject<'_>) -> Inputs {
-        let mut own = self.participations.get(campaign.number);
-        let records = self.settled.of(campaign.id()).filter(|record| !self.is_abandoned_repeat(campaign, record, subject.version));
-        let is_ranked = subject.version.history_ignores_outranked_results();
-        let is_completion =
-            |record: Settled| record.state == State::Completed && record.blocks_campaign(subject.campaigns, subject.at, subject.version);
-        own.result.take_if(|result| is_ranked && result.state != State::Completed && self.records_of(campaign).any(is_completion));
-        let skips_superseded = is_ranked && own.result.as_ref().is_some_and(CampaignResult::had_answers);
-        records
-            .filter(|record| !(skips_superseded && record.is_superseded()))
-            .for_each(|record| own.add_result(CampaignResult::of(&record, campaign)));
-        let open = self.buffer.of(campaign.id()).map(|delivery| delivery.state).find(|state| *state > State::Queued);
-        let result = own.result.filter(|result| result.has_user_input() || open.is_none());
-        let winner = self.arm_after_winner(campaign).filter(|_| result.is_some() || open.is_some());
-        let arm = winner.or(own.assignment.and_then(|assignment| assignment.delivered_arm()));
-        let fields = [
-            ("state", json!(result.as_ref().map(|result| result.state).or(open))),
-            ("at", json!(result.as_ref().and_then(|result| timestamp(result.at)))),
-            ("variant", json!(campaign.variant(arm).map(|variant| &variant.id))),
-        ];
-        let answers = result.filter(|result| !result.answers.is_empty()).into_iter().flat_map(|result| {
-            // An answer from rule version 8 is read against the oldest layout.
-            let (revision, arm) = result.seen.unwrap_or((0, arm));
-            match subject.campaigns.question_map(campaign.id(), subject.version) {
-                Some(map) => with_current_keys(map, &campaign.origin(revision, arm), result.answers),
-                None => result.answers,
-            }
-        });
-        let (names, values): (Vec<String>, Vec<Value>) = answers.map(|(id, value)| (format!("{ANSWER_PREFIX}{id}"), value)).unzip();
-        let fields = fields.iter().filter_map(|(name, json)| Some((*name, Value::from_json(json)?)));
-        Inputs::of_values(fields.chain(names.iter().map(String::as_str).zip(values)), subject.at)
-    }
+    });
+    let (names, values): (Vec<String>, Vec<Value>) = answers.map(|(id, value)| (format!("{ANSWER_PREFIX}{id}"), value)).unzip();
+    let fields = fields.iter().filter_map(|(name, json)| Some((*name, Value::from_json(json)?)));
+    Inputs::of_values(fields.chain(names.iter().map(String::as_str).zip(values)), subject.at)
 }
 
 /// Formats a time as RFC 3339, which explanations can quote.

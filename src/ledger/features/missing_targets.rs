@@ -3,8 +3,7 @@
 //! Only the current step can be missing, so a delivery needs one flag. The count remains if the delivery ends at that
 //! step without the user's action.
 
-use crate::ledger::user::context::Context;
-use crate::ledger::user::state::delivery::Delivery;
+use crate::ledger::user::{Context, Delivery};
 
 impl Delivery {
     /// Counts the target of `step`, which starts at 1, as missing. Ignores a repeated or outdated report.

@@ -7,10 +7,10 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::participation::Participations;
 use crate::ledger::merge::Merge;
 use crate::ledger::model::ids::{UserId, WindowId};
-use crate::ledger::user::context::Context;
-use crate::ledger::user::state::User;
+use crate::ledger::user::{Context, User};
 
 /// A response's key within its campaign.
 type Location = (UserId, WindowId);
@@ -37,24 +37,22 @@ pub(crate) fn take_moves_to(moves: &mut Vec<Move>, location: &Location) -> Vec<L
     former
 }
 
-impl User {
-    pub(crate) fn add_move(&mut self, context: &Context<'_>, campaign: u64, from: Location, window: WindowId) {
-        if context.settings.version.deletes_exactly() && !mutant!(MoveNotRecorded) {
-            self.participations.update(campaign, |own| own.moves.push(Move { from, to: (context.user.clone(), window) }));
-        }
+pub(crate) fn add(participations: &mut Participations, context: &Context<'_>, campaign: u64, from: Location, window: WindowId) {
+    if context.settings.version.deletes_exactly() && !mutant!(MoveNotRecorded) {
+        participations.update(campaign, |own| own.moves.push(Move { from, to: (context.user.clone(), window) }));
     }
+}
 
-    /// Earlier rules recorded no moves. When one of their merges expires, any response that was open during it may have
-    /// moved.
-    pub(crate) fn infer_moves(&mut self, context: &Context<'_>) {
-        let is_due = |merge: &&Merge| merge.at <= context.campaigns.collection.moves_since && merge.has_expired(context.at);
-        for merge in Vec::from_iter(self.merges().filter(is_due).cloned()) {
-            let open = self.buffer.iter().filter(|open| open.data().is_some()).map(|open| (open.id(), open.window));
-            let settled = self.settled.iter().filter(|record| record.has_response(context) && record.times.settled_at >= merge.at);
-            for (id, window) in Vec::from_iter(open.chain(settled.map(|record| (record.id, record.window)))) {
-                if let Some(campaign) = context.campaigns.get(&id).filter(|_| window.opened_at() <= merge.at) {
-                    self.add_move(context, campaign.number, (merge.from.clone(), window), window);
-                }
+/// Earlier rules recorded no moves. When one of their merges expires, any response that was open during it may have
+/// moved.
+pub(crate) fn infer(user: &mut User, context: &Context<'_>) {
+    let is_due = |merge: &&Merge| merge.at <= context.campaigns.collection.moves_since && merge.has_expired(context.at);
+    for merge in Vec::from_iter(user.merges().filter(is_due).cloned()) {
+        let open = user.buffer.iter().filter(|open| open.data().is_some()).map(|open| (open.id(), open.window));
+        let settled = user.settled.iter().filter(|record| record.has_response(context) && record.times.settled_at >= merge.at);
+        for (id, window) in Vec::from_iter(open.chain(settled.map(|record| (record.id, record.window)))) {
+            if let Some(campaign) = context.campaigns.get(&id).filter(|_| window.opened_at() <= merge.at) {
+                add(&mut user.participations, context, campaign.number, (merge.from.clone(), window), window);
             }
         }
     }

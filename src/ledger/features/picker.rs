@@ -6,15 +6,13 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::targeting::Targeting;
+use super::test_delivery;
 use crate::ledger::model::engagement::{Engagement, Payload, SettleOn};
 use crate::ledger::model::ids::{EngagementId, WindowId};
 use crate::ledger::model::reply::{ExceededLimit, State};
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::targeting::device::web_only;
-use crate::ledger::user::context::Context;
-use crate::ledger::user::settle::Ending;
-use crate::ledger::user::state::User;
-use crate::ledger::user::state::delivery::Delivery;
+use crate::ledger::user::{Context, Delivery, Ending, User};
 
 const ID: &str = "engage:picker";
 const PAYLOAD: &[u8] = br#"{"kind":"picker"}"#;
@@ -48,33 +46,31 @@ impl Targeting {
     }
 }
 
-impl User {
-    /// Creates a picker, in place of any open one.
-    pub(crate) fn start_picker(&mut self, context: &mut Context<'_>) -> Result<Option<PickerView>, ExceededLimit> {
-        let engagement = Engagement {
-            fingerprint: FINGERPRINT,
-            settle_on: SettleOn::Completed,
-            priority: TOP_PRIORITY,
-            show_on: Some(web_only()),
-            ..Engagement::new(EngagementId::checked(ID), Payload(Bytes::from_static(PAYLOAD)))
-        };
-        self.replace_test(context, engagement, None)?;
-        Ok(self.picker())
-    }
+/// Creates a picker, in place of any open one.
+pub(crate) fn start(user: &mut User, context: &mut Context<'_>) -> Result<Option<PickerView>, ExceededLimit> {
+    let engagement = Engagement {
+        fingerprint: FINGERPRINT,
+        settle_on: SettleOn::Completed,
+        priority: TOP_PRIORITY,
+        show_on: Some(web_only()),
+        ..Engagement::new(EngagementId::checked(ID), Payload(Bytes::from_static(PAYLOAD)))
+    };
+    test_delivery::replace(user, context, engagement, None)?;
+    Ok(view(user))
+}
 
-    /// Withdraws the open picker. A settled one keeps its result.
-    pub(crate) fn withdraw_picker(&mut self, context: &mut Context<'_>) -> Option<PickerView> {
-        if let Some(index) = self.buffer.position(is_picker) {
-            self.settle(context, index, Ending::because(State::Withdrawn, Reason::Publisher));
-        }
-        self.picker()
+/// Withdraws the open picker. A settled one keeps its result.
+pub(crate) fn withdraw(user: &mut User, context: &mut Context<'_>) -> Option<PickerView> {
+    if let Some(index) = user.buffer.position(is_picker) {
+        user.settle(context, index, Ending::because(State::Withdrawn, Reason::Publisher));
     }
+    view(user)
+}
 
-    /// Returns the newest picker.
-    pub(crate) fn picker(&self) -> Option<PickerView> {
-        match self.buffer.iter().find(|delivery| is_picker(delivery)) {
-            Some(open) => Some(PickerView::of(open, open.state)),
-            None => self.targeting()?.picker.as_deref().cloned(),
-        }
+/// Returns the newest picker.
+pub(crate) fn view(user: &User) -> Option<PickerView> {
+    match user.buffer.iter().find(|delivery| is_picker(delivery)) {
+        Some(open) => Some(PickerView::of(open, open.state)),
+        None => user.targeting()?.picker.as_deref().cloned(),
     }
 }

@@ -8,103 +8,91 @@ use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::responses::{Cause, Response, ResponseChange, ResponseKey, ResponseRecord};
 use crate::ledger::targeting::attributes::Attributes;
 use crate::ledger::targeting::tags::Tags;
-use crate::ledger::user::context::Context;
-use crate::ledger::user::settle::Ending;
-use crate::ledger::user::state::User;
-use crate::ledger::user::state::delivery::Delivery;
-use crate::ledger::user::state::settled::Settled;
+use crate::ledger::user::{Context, Delivery, Ending, Settled, User};
 
-impl User {
-    /// Stores the current answers of an open delivery.
-    pub(crate) fn record_progress(&self, context: &mut Context<'_>, delivery: &Delivery, cause: Cause) {
-        if let Some(response) = self.response_to(context, delivery, State::InProgress) {
-            context.put_response(response, cause);
-        }
-    }
-
-    /// Stores the final state of a delivery's response.
-    pub(crate) fn record_ending(&self, context: &mut Context<'_>, delivery: &Delivery, ending: &Ending) {
-        let is_lost = mutant!(ResponseEndNotStored) && ending.state == State::Completed;
-        if ending.reason != Some(Reason::UserForgotten)
-            && !is_lost
-            && let Some(mut response) = self.response_to(context, delivery, ending.state)
-        {
-            response.record.is_superseded = ending.is_duplicate;
-            let cause = match ending.by {
-                None => Cause::Server,
-                Some(_) if ending.has_new_data => Cause::User,
-                Some(_) => context.closing_cause(),
-            };
-            context.put_response(response, cause);
-        }
-    }
-
-    /// Returns a delivery's response, unless nothing is stored for it.
-    pub(crate) fn response_to(&self, context: &Context<'_>, delivery: &Delivery, state: State) -> Option<Response> {
-        if !context.settings.version.stores_responses() || delivery.is_test {
-            return None;
-        }
-        let collector = context.campaigns.collector_of(&delivery.content, context.settings.version)?;
-        let record = ResponseRecord {
-            step: u32::from(delivery.data_step()),
-            data: delivery.data().cloned(),
-            revision: delivery.data_revision(),
-            variant: context.campaigns.variant_id(&delivery.id(), delivery.arm),
-            ..ResponseRecord::new(state, context.at)
-        };
-        if collector.stores(&record) { self.response(context, &delivery.id(), delivery.window, record) } else { None }
-    }
-
-    /// Stores an answer that arrived after its delivery had settled.
-    pub(crate) fn record_late(&self, context: &mut Context<'_>, settled: &Settled, ack: &Ack, revision: u64, is_duplicate: bool) {
-        if context.campaigns.rejects_direct_responses(&settled.id, context.settings.version) {
-            return;
-        }
-        let record = ResponseRecord {
-            step: ack.step,
-            data: ack.data.clone(),
-            revision,
-            is_superseded: is_duplicate,
-            is_late: true,
-            variant: context.campaigns.variant_id(&settled.id, settled.arm),
-            ..ResponseRecord::new(settled.state, context.at)
-        };
-        if let Some(response) = self.response(context, &settled.id, settled.window, record) {
-            context.put_response(response, Cause::User);
-        }
-    }
-
-    /// Adds the key and the user's attributes to a record. Returns `None` if no campaign has this ID.
-    fn response(&self, context: &Context<'_>, id: &EngagementId, window: WindowId, record: ResponseRecord) -> Option<Response> {
-        let campaign = context.campaigns.get(id)?;
-        let record = ResponseRecord { attributes: self.response_attributes(&campaign.spec().options.record), ..record };
-        let key = ResponseKey { campaign: campaign.number, user: context.user.clone(), window };
-        Some(Response { key, record })
-    }
-
-    /// Returns the token tags and the stored attributes with these names, as a JSON object. Tags take precedence.
-    fn response_attributes(&self, names: &[String]) -> Option<Payload> {
-        let tags = self.profile.as_ref()?.tags.as_ref();
-        let stored = |name: &String| Some((name.clone(), self.targeting()?.attributes.get(name)?.to_json()));
-        let mut object: serde_json::Map<_, _> = names.iter().filter_map(stored).collect();
-        if object.is_empty() {
-            return tags.map(Tags::to_json);
-        }
-        object.extend(tags.map(|tags| Attributes::from_tags(tags).to_json()).unwrap_or_default());
-        Some(Payload(serde_json::Value::Object(object).to_string().into()))
-    }
-
-    /// Returns whether the user may still answer a campaign. The tags are then kept after the last device leaves,
-    /// because the answer can arrive over HTTP or in the next hello.
-    pub(crate) fn may_respond(&self) -> bool {
-        self.buffer.campaign_count() > 0 && self.buffer.iter().any(|delivery| delivery.is_of_campaign() && delivery.state > State::Queued)
+/// Stores the current answers of an open delivery.
+pub(crate) fn record_progress(user: &User, context: &mut Context<'_>, delivery: &Delivery, cause: Cause) {
+    if let Some(response) = response_to(user, context, delivery, State::InProgress) {
+        context.put_response(response, cause);
     }
 }
 
-impl Delivery {
-    pub(crate) fn has_answers(&self) -> bool {
-        self.step > 0 || self.data().is_some()
+/// Stores the final state of a delivery's response.
+pub(crate) fn record_ending(user: &User, context: &mut Context<'_>, delivery: &Delivery, ending: &Ending) {
+    let is_lost = mutant!(ResponseEndNotStored) && ending.state == State::Completed;
+    if ending.reason != Some(Reason::UserForgotten)
+        && !is_lost
+        && let Some(mut response) = response_to(user, context, delivery, ending.state)
+    {
+        response.record.is_superseded = ending.is_duplicate;
+        let cause = match ending.by {
+            None => Cause::Server,
+            Some(_) if ending.has_new_data => Cause::User,
+            Some(_) => context.closing_cause(),
+        };
+        context.put_response(response, cause);
     }
+}
+
+/// Returns a delivery's response, unless nothing is stored for it.
+pub(crate) fn response_to(user: &User, context: &Context<'_>, delivery: &Delivery, state: State) -> Option<Response> {
+    if !context.settings.version.stores_responses() || delivery.is_test {
+        return None;
+    }
+    let collector = context.campaigns.collector_of(&delivery.content, context.settings.version)?;
+    let record = ResponseRecord {
+        step: u32::from(delivery.data_step()),
+        data: delivery.data().cloned(),
+        revision: delivery.data_revision(),
+        variant: context.campaigns.variant_id(&delivery.id(), delivery.arm),
+        ..ResponseRecord::new(state, context.at)
+    };
+    if collector.stores(&record) { with_key_and_attributes(user, context, &delivery.id(), delivery.window, record) } else { None }
+}
+
+/// Stores an answer that arrived after its delivery had settled.
+pub(crate) fn record_late(user: &User, context: &mut Context<'_>, settled: &Settled, ack: &Ack, revision: u64, is_duplicate: bool) {
+    if context.campaigns.rejects_direct_responses(&settled.id, context.settings.version) {
+        return;
+    }
+    let record = ResponseRecord {
+        step: ack.step,
+        data: ack.data.clone(),
+        revision,
+        is_superseded: is_duplicate,
+        is_late: true,
+        variant: context.campaigns.variant_id(&settled.id, settled.arm),
+        ..ResponseRecord::new(settled.state, context.at)
+    };
+    if let Some(response) = with_key_and_attributes(user, context, &settled.id, settled.window, record) {
+        context.put_response(response, Cause::User);
+    }
+}
+
+/// Adds the key and the user's attributes to a record. Returns `None` if no campaign has this ID.
+fn with_key_and_attributes(
+    user: &User,
+    context: &Context<'_>,
+    id: &EngagementId,
+    window: WindowId,
+    record: ResponseRecord,
+) -> Option<Response> {
+    let campaign = context.campaigns.get(id)?;
+    let record = ResponseRecord { attributes: response_attributes(user, &campaign.spec().options.record), ..record };
+    let key = ResponseKey { campaign: campaign.number, user: context.user.clone(), window };
+    Some(Response { key, record })
+}
+
+/// Returns the token tags and the stored attributes with these names, as a JSON object. Tags take precedence.
+fn response_attributes(user: &User, names: &[String]) -> Option<Payload> {
+    let tags = user.profile.as_ref()?.tags.as_ref();
+    let stored = |name: &String| Some((name.clone(), user.targeting()?.attributes.get(name)?.to_json()));
+    let mut object: serde_json::Map<_, _> = names.iter().filter_map(stored).collect();
+    if object.is_empty() {
+        return tags.map(Tags::to_json);
+    }
+    object.extend(tags.map(|tags| Attributes::from_tags(tags).to_json()).unwrap_or_default());
+    Some(Payload(serde_json::Value::Object(object).to_string().into()))
 }
 
 impl Context<'_> {

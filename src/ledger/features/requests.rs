@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use super::selection::Criteria;
+use super::{deliveries, eligibility, follow_up, lapse, triggers};
 use crate::ledger::campaign::options::OnRequest;
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::campaign::{Campaign, CampaignState};
@@ -14,13 +15,11 @@ use crate::ledger::model::ids::{DeviceId, EngagementId};
 use crate::ledger::model::reply::{RequestReply, State};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::outcomes::outcome::Reason;
-use crate::ledger::user::context::Context;
-use crate::ledger::user::settle::Ending;
-use crate::ledger::user::state::User;
-use crate::ledger::user::state::delivery::Delivery;
-use crate::ledger::user::state::device::Device;
+use crate::ledger::user::state::buffer::ReplayBuffer;
 use crate::ledger::user::state::request::{Origin, Stage};
-use crate::ledger::user::state::settled::{Settled, Times, is_done};
+use crate::ledger::user::state::settled::{Times, is_done};
+use crate::ledger::user::state::settled_records::SettledRecords;
+use crate::ledger::user::{Context, Delivery, Device, Ending, Settled, User};
 
 /// Maximum number of deliveries of one campaign that a user begins in a day.
 const DAILY_MAX: usize = 20;
@@ -54,187 +53,186 @@ impl Settled {
     }
 }
 
-impl User {
-    /// Decides a request. The offer is made by the `make_offers` that follows.
-    pub(crate) fn request(&mut self, context: &mut Context<'_>, device: &DeviceId, id: &EngagementId) -> RequestReply {
-        let Some(device) = self.devices.get(device).filter(|device| device.is_attached()).cloned() else {
-            return RequestReply::NotAttached;
-        };
-        let Some(campaign) = context.campaigns.get(id).map(Arc::clone) else { return RequestReply::Unavailable };
-        let requests_lapse = context.settings.version.requests_lapse();
-        if !self.may_request(context, &device, &campaign) {
-            let reports_completion = requests_lapse && !device.is_link && campaign.spec().options.on_request.is_some();
-            let is_completed = reports_completion && campaign.state(context.at) == CampaignState::Ended && self.has_completed(&campaign);
-            return if is_completed { RequestReply::Completed } else { RequestReply::Unavailable };
-        }
-        // An edit may have ended `repeat` while a repeated delivery was open.
-        if requests_lapse
-            && !campaign.repeats_on_request()
-            && self.is_in_force(context, id, State::Completed)
-            && !mutant!(RequestIgnoresCompletion)
-        {
-            return RequestReply::Completed;
-        }
-        if requests_lapse && !self.has_slot_for_request(&device, id) {
-            return RequestReply::Unavailable;
-        }
-        let is_open = |delivery: &Delivery| delivery.content.campaign() == Some(campaign.number);
-        // A delivery whose window has closed can stay on a screen, but cannot move.
-        if let Some(index) = self.buffer.position(|delivery| is_open(delivery) && delivery.is_overdue(context.at)) {
-            let delivery = self.buffer.get(index);
-            if delivery.is_held_by(&device.id) && (delivery.may_be_on_screen() || !requests_lapse) {
-                return RequestReply::Offered;
-            }
-            self.settle(context, index, Ending::because(State::Expired, Reason::WindowClosed));
-        }
-        if !self.buffer.iter().any(is_open)
-            && let Err(reply) = self.begin_requested(context, &campaign)
-        {
-            return reply;
-        }
-        // A user in the control group has no delivery.
-        let Some(index) = self.buffer.position(is_open) else { return RequestReply::Unavailable };
-        if self.buffer.get(index).state == State::Queued && context.campaigns.is_blocked_for(id, &self.subject(context)) {
-            return self.reply_without_capacity(context);
-        }
-        self.move_to_requester(context, index, &device);
-        RequestReply::Offered
+/// Decides a request. The offer is made by the `make_offers` that follows.
+pub(crate) fn request(user: &mut User, context: &mut Context<'_>, device: &DeviceId, id: &EngagementId) -> RequestReply {
+    let Some(device) = user.devices.get(device).filter(|device| device.is_attached()).cloned() else {
+        return RequestReply::NotAttached;
+    };
+    let Some(campaign) = context.campaigns.get(id).map(Arc::clone) else { return RequestReply::Unavailable };
+    let requests_lapse = context.settings.version.requests_lapse();
+    if !may_request(user, context, &device, &campaign) {
+        let reports_completion = requests_lapse && !device.is_link && campaign.spec().options.on_request.is_some();
+        let is_completed =
+            reports_completion && campaign.state(context.at) == CampaignState::Ended && follow_up::has_completed(user, &campaign);
+        return if is_completed { RequestReply::Completed } else { RequestReply::Unavailable };
     }
+    // An edit may have ended `repeat` while a repeated delivery was open.
+    if requests_lapse
+        && !campaign.repeats_on_request()
+        && is_in_force(&user.settled, context, id, State::Completed)
+        && !mutant!(RequestIgnoresCompletion)
+    {
+        return RequestReply::Completed;
+    }
+    if requests_lapse && !has_slot_for_request(&user.buffer, &device, id) {
+        return RequestReply::Unavailable;
+    }
+    let is_open = |delivery: &Delivery| delivery.content.campaign() == Some(campaign.number);
+    // A delivery whose window has closed can stay on a screen, but cannot move.
+    if let Some(index) = user.buffer.position(|delivery| is_open(delivery) && delivery.is_overdue(context.at)) {
+        let delivery = user.buffer.get(index);
+        if delivery.is_held_by(&device.id) && (delivery.may_be_on_screen() || !requests_lapse) {
+            return RequestReply::Offered;
+        }
+        user.settle(context, index, Ending::because(State::Expired, Reason::WindowClosed));
+    }
+    if !user.buffer.iter().any(is_open)
+        && let Err(reply) = begin_requested(user, context, &campaign)
+    {
+        return reply;
+    }
+    // A user in the control group has no delivery.
+    let Some(index) = user.buffer.position(is_open) else { return RequestReply::Unavailable };
+    if user.buffer.get(index).state == State::Queued && context.campaigns.is_blocked_for(id, &eligibility::subject_of(user, context)) {
+        return reply_without_capacity(user, context);
+    }
+    move_to_requester(user, context, index, &device);
+    RequestReply::Offered
+}
 
-    fn reply_without_capacity(&self, context: &Context<'_>) -> RequestReply {
-        if self.is_visitor() && context.settings.version.reports_visitor_limits() { RequestReply::Busy } else { RequestReply::Unavailable }
-    }
+fn reply_without_capacity(user: &User, context: &Context<'_>) -> RequestReply {
+    if user.is_visitor() && context.settings.version.reports_visitor_limits() { RequestReply::Busy } else { RequestReply::Unavailable }
+}
 
-    fn may_request(&self, context: &Context<'_>, device: &Device, campaign: &Campaign) -> bool {
-        if campaign.state(context.at) != CampaignState::Running {
-            return false;
-        }
-        if device.is_link {
-            return device.id.link_campaign() == Some(campaign.number);
-        }
-        let has_begun = self.buffer.of(campaign.id()).any(|delivery| delivery.is_seen() || delivery.is_exempt());
-        campaign.spec().options.on_request.is_some()
-            && context.campaigns.device_filter(campaign.id(), context.at, context.settings.version).accepts(&device.context)
-            && (has_begun || self.subject(context).is_in_audience(Criteria::of(campaign)))
+fn may_request(user: &User, context: &Context<'_>, device: &Device, campaign: &Campaign) -> bool {
+    if campaign.state(context.at) != CampaignState::Running {
+        return false;
     }
+    if device.is_link {
+        return device.id.link_campaign() == Some(campaign.number);
+    }
+    let has_begun = user.buffer.of(campaign.id()).any(|delivery| delivery.is_seen() || delivery.is_exempt());
+    campaign.spec().options.on_request.is_some()
+        && context.campaigns.device_filter(campaign.id(), context.at, context.settings.version).accepts(&device.context)
+        && (has_begun || eligibility::subject_of(user, context).is_in_audience(Criteria::of(campaign)))
+}
 
-    /// Returns whether the device can hold the campaign, with one delivery more than its `max_in_flight`.
-    fn has_slot_for_request(&self, device: &Device, id: &EngagementId) -> bool {
-        let takes_slot = |other: &&Delivery| other.is_held_by(&device.id) || other.waiting_requester() == Some(&device.id);
-        self.buffer.iter().filter(|other| !other.is_of(id)).filter(takes_slot).count() <= usize::from(device.max_in_flight)
-    }
+/// Returns whether the device can hold the campaign, with one delivery more than its `max_in_flight`.
+fn has_slot_for_request(buffer: &ReplayBuffer, device: &Device, id: &EngagementId) -> bool {
+    let takes_slot = |other: &&Delivery| other.is_held_by(&device.id) || other.waiting_requester() == Some(&device.id);
+    buffer.iter().filter(|other| !other.is_of(id)).filter(takes_slot).count() <= usize::from(device.max_in_flight)
+}
 
-    /// Returns the records that keep the campaign from the user.
-    pub(crate) fn records_in_force(&self, context: &Context<'_>, id: &EngagementId) -> impl Iterator<Item = Settled> {
-        self.settled.of(id).filter(|record| record.blocks_campaign(context.campaigns, context.at, context.settings.version))
-    }
+/// Returns the records that keep the campaign from the user.
+pub(crate) fn records_in_force(settled: &SettledRecords, context: &Context<'_>, id: &EngagementId) -> impl Iterator<Item = Settled> {
+    settled.of(id).filter(|record| record.blocks_campaign(context.campaigns, context.at, context.settings.version))
+}
 
-    pub(crate) fn is_in_force(&self, context: &Context<'_>, id: &EngagementId, state: State) -> bool {
-        self.records_in_force(context, id).any(|record| record.state == state)
-    }
+pub(crate) fn is_in_force(settled: &SettledRecords, context: &Context<'_>, id: &EngagementId, state: State) -> bool {
+    records_in_force(settled, context, id).any(|record| record.state == state)
+}
 
-    /// Returns whether the user has requested the delivery after a completion in this round.
-    pub(crate) fn is_requested_again(&self, context: &Context<'_>, delivery: &Delivery) -> bool {
-        delivery.is_on_demand() && self.is_in_force(context, &delivery.id(), State::Completed)
-    }
+/// Returns whether the user has requested the delivery after a completion in this round.
+pub(crate) fn is_requested_again(settled: &SettledRecords, context: &Context<'_>, delivery: &Delivery) -> bool {
+    delivery.is_on_demand() && is_in_force(settled, context, &delivery.id(), State::Completed)
+}
 
-    /// Assigns the user and creates a delivery, unless an earlier delivery or a limit prevents it.
-    fn begin_requested(&mut self, context: &mut Context<'_>, campaign: &Campaign) -> Result<(), RequestReply> {
-        let id = campaign.id();
-        if self.is_in_force(context, id, State::Completed) && !campaign.repeats_on_request() && !mutant!(RequestIgnoresCompletion) {
-            return Err(RequestReply::Completed);
-        }
-        let is_withdrawn = self.records_in_force(context, id).any(|record| record.reason == Some(Reason::Publisher));
-        let has_direct_publish = self.records_in_force(context, id).any(|record| !record.is_of_campaign)
-            || self.buffer.of(id).next().is_some()
-            || self.spreads.iter().any(|spread| spread.is_of(id));
-        let begun_count = self.records_of(campaign).filter(|record| record.window.opened_at().plus(DAY) > context.at).count();
-        if is_withdrawn || has_direct_publish || begun_count >= DAILY_MAX {
-            return Err(RequestReply::Unavailable);
-        }
-        if context.campaigns.is_blocked_for(id, &self.subject(context)) || self.reserve_campaign_delivery(context).is_err() {
-            return Err(self.reply_without_capacity(context));
-        }
-        self.create_campaign_delivery(context, id);
-        // Another campaign may require or exclude the variant that was just assigned.
-        self.reevaluate_follow_ups(context.campaigns, id);
-        let Some(index) = self.buffer.position(|delivery| delivery.is_of(id)) else { return Ok(()) };
-        if context.settings.version.requests_lapse() && !mutant!(RequestReplacesCompletion) {
-            self.buffer.get_mut(index).origin = Origin::Request;
-        } else {
-            self.supersede_records(context, campaign, |_| true);
-        }
-        Ok(())
+/// Assigns the user and creates a delivery, unless an earlier delivery or a limit prevents it.
+fn begin_requested(user: &mut User, context: &mut Context<'_>, campaign: &Campaign) -> Result<(), RequestReply> {
+    let id = campaign.id();
+    if is_in_force(&user.settled, context, id, State::Completed) && !campaign.repeats_on_request() && !mutant!(RequestIgnoresCompletion) {
+        return Err(RequestReply::Completed);
     }
+    let is_withdrawn = records_in_force(&user.settled, context, id).any(|record| record.reason == Some(Reason::Publisher));
+    let has_direct_publish = records_in_force(&user.settled, context, id).any(|record| !record.is_of_campaign)
+        || user.buffer.of(id).next().is_some()
+        || user.spreads.iter().any(|spread| spread.is_of(id));
+    let begun_count = records_of(&user.settled, campaign).filter(|record| record.window.opened_at().plus(DAY) > context.at).count();
+    if is_withdrawn || has_direct_publish || begun_count >= DAILY_MAX {
+        return Err(RequestReply::Unavailable);
+    }
+    if context.campaigns.is_blocked_for(id, &eligibility::subject_of(user, context)) || user.reserve_campaign_delivery(context).is_err() {
+        return Err(reply_without_capacity(user, context));
+    }
+    deliveries::create_campaign_delivery(user, context, id);
+    // Another campaign may require or exclude the variant that was just assigned.
+    follow_up::reevaluate(user, context.campaigns, id);
+    let Some(index) = user.buffer.position(|delivery| delivery.is_of(id)) else { return Ok(()) };
+    if context.settings.version.requests_lapse() && !mutant!(RequestReplacesCompletion) {
+        user.buffer.get_mut(index).origin = Origin::Request;
+    } else {
+        supersede_records(user, context, campaign, |_| true);
+    }
+    Ok(())
+}
 
-    pub(super) fn records_of(&self, campaign: &Campaign) -> impl Iterator<Item = Settled> {
-        self.settled.of(campaign.id()).filter(|record| record.campaign_delivery.is_some_and(|past| past.campaign_number == campaign.number))
-    }
+pub(super) fn records_of(settled: &SettledRecords, campaign: &Campaign) -> impl Iterator<Item = Settled> {
+    settled.of(campaign.id()).filter(|record| record.campaign_delivery.is_some_and(|past| past.campaign_number == campaign.number))
+}
 
-    pub(super) fn supersede_records(&mut self, context: &Context<'_>, campaign: &Campaign, is_selected: impl Fn(&Settled) -> bool) {
-        let selected: Vec<Settled> = self.records_of(campaign).filter(is_selected).collect();
-        selected.iter().for_each(|record| self.supersede(context, record));
-    }
+pub(super) fn supersede_records(user: &mut User, context: &Context<'_>, campaign: &Campaign, is_selected: impl Fn(&Settled) -> bool) {
+    let selected: Vec<Settled> = records_of(&user.settled, campaign).filter(is_selected).collect();
+    selected.iter().for_each(|record| supersede(user, context, record));
+}
 
-    /// Supersedes a stored record. One that was superseded earlier keeps its expiry.
-    pub(crate) fn supersede(&mut self, context: &Context<'_>, record: &Settled) {
-        let superseded = record.superseded(context.at);
-        if record.reason != Some(Reason::Reset) || record.times.closes_at > superseded.times.closes_at {
-            self.remove_record(context, record);
-            self.store_record(&superseded, context);
-        }
+/// Supersedes a stored record. One that was superseded earlier keeps its expiry.
+pub(crate) fn supersede(user: &mut User, context: &Context<'_>, record: &Settled) {
+    let superseded = record.superseded(context.at);
+    if record.reason != Some(Reason::Reset) || record.times.closes_at > superseded.times.closes_at {
+        user.remove_record(context, record);
+        user.store_record(&superseded, context);
     }
+}
 
-    /// Supersedes either the record of a delivery that a request began, or the earlier ones. A completion outranks a
-    /// dismissal, which outranks an expiry. Among equals, the later one stays in force.
-    pub(crate) fn rank_against_earlier(&mut self, context: &Context<'_>, record: Settled) -> Settled {
-        let Some(campaign) = record.campaign_delivery.and_then(|past| context.campaigns.by_number(past.campaign_number)) else {
-            return record;
-        };
-        let is_outranked = match record.state {
-            State::Completed | State::Withdrawn => false,
-            State::Dismissed => self.is_in_force(context, &record.id, State::Completed),
-            _ => self.is_in_force(context, &record.id, State::Dismissed) || self.has_completed(campaign),
-        };
-        if is_outranked {
-            return record.superseded(context.at);
-        }
-        self.supersede_records(context, campaign, |earlier| is_done(record.state) || !is_done(earlier.state));
-        record
+/// Supersedes either the record of a delivery that a request began, or the earlier ones. A completion outranks a
+/// dismissal, which outranks an expiry. Among equals, the later one stays in force.
+pub(crate) fn rank_against_earlier(user: &mut User, context: &Context<'_>, record: Settled) -> Settled {
+    let Some(campaign) = record.campaign_delivery.and_then(|past| context.campaigns.by_number(past.campaign_number)) else {
+        return record;
+    };
+    let is_outranked = match record.state {
+        State::Completed | State::Withdrawn => false,
+        State::Dismissed => is_in_force(&user.settled, context, &record.id, State::Completed),
+        _ => is_in_force(&user.settled, context, &record.id, State::Dismissed) || follow_up::has_completed(user, campaign),
+    };
+    if is_outranked {
+        return record.superseded(context.at);
     }
+    supersede_records(user, context, campaign, |earlier| is_done(record.state) || !is_done(earlier.state));
+    record
+}
 
-    /// Makes a delivery that a request began an ordinary one, because the campaign now selects the user anyway.
-    pub(super) fn make_ordinary(&mut self, context: &mut Context<'_>, id: &EngagementId) {
-        let Some(index) = self.buffer.position(|delivery| delivery.is_of(id) && delivery.is_on_demand()) else { return };
-        let delivery = self.buffer.get_mut(index);
-        if delivery.origin == Origin::Request || context.campaigns.round_of(&delivery.content) > 0 {
-            delivery.origin = Origin::Ordinary;
-            let campaign = delivery.content.campaign();
-            self.mark_delivered(campaign);
-        }
+/// Makes a delivery that a request began an ordinary one, because the campaign now selects the user anyway.
+pub(super) fn make_ordinary(user: &mut User, context: &mut Context<'_>, id: &EngagementId) {
+    let Some(index) = user.buffer.position(|delivery| delivery.is_of(id) && delivery.is_on_demand()) else { return };
+    let delivery = user.buffer.get_mut(index);
+    if delivery.origin == Origin::Request || context.campaigns.round_of(&delivery.content) > 0 {
+        delivery.origin = Origin::Ordinary;
+        let campaign = delivery.content.campaign();
+        triggers::mark_delivered(user, campaign);
     }
+}
 
-    /// Lifts the delivery's waits, and takes it from the holders that keep it from the requesting device.
-    fn move_to_requester(&mut self, context: &mut Context<'_>, index: usize, device: &Device) {
-        let delivery = self.buffer.get_mut(index);
-        delivery.is_requested = true;
-        if context.settings.version.requests_lapse() {
-            delivery.begin_request(device.id.clone(), Stage::Waiting);
-        }
-        // Any other wait comes from a merge, after which the delivery may still be on a lost device's screen.
-        if delivery.was_snoozed {
-            delivery.waits_until = delivery.waits_until.min(context.at);
-        }
-        if device.is_visible() {
-            self.devices.put(device.clone());
-            self.clear_way_for(context, index, &device.id);
-        }
+/// Lifts the delivery's waits, and takes it from the holders that keep it from the requesting device.
+fn move_to_requester(user: &mut User, context: &mut Context<'_>, index: usize, device: &Device) {
+    let delivery = user.buffer.get_mut(index);
+    delivery.is_requested = true;
+    if context.settings.version.requests_lapse() {
+        delivery.begin_request(device.id.clone(), Stage::Waiting);
     }
+    // Any other wait comes from a merge, after which the delivery may still be on a lost device's screen.
+    if delivery.was_snoozed {
+        delivery.waits_until = delivery.waits_until.min(context.at);
+    }
+    if device.is_visible() {
+        user.devices.put(device.clone());
+        lapse::clear_way_for(user, context, index, &device.id);
+    }
+}
 
-    /// Returns whether `device` is a link's, and `key` is not a delivery of the link's campaign.
-    pub(crate) fn is_outside_link(&self, context: &Context<'_>, device: &DeviceId, key: &Key) -> bool {
-        let open = || self.buffer.get(self.buffer.find(key, device)?).content.campaign();
-        let settled = || Some(self.settled.find(key, device)?.campaign_delivery?.campaign_number);
-        context.link_campaign(device).is_some_and(|number| open().or_else(settled) != Some(number))
-    }
+/// Returns whether `device` is a link's, and `key` is not a delivery of the link's campaign.
+pub(crate) fn is_outside_link(user: &User, context: &Context<'_>, device: &DeviceId, key: &Key) -> bool {
+    let open = || user.buffer.get(user.buffer.find(key, device)?).content.campaign();
+    let settled = || Some(user.settled.find(key, device)?.campaign_delivery?.campaign_number);
+    context.link_campaign(device).is_some_and(|number| open().or_else(settled) != Some(number))
 }

@@ -1,68 +1,61 @@
 //! Decides for how long a settled delivery keeps its campaign from the user, and when campaigns are evaluated again.
 
+use super::cap;
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::Reason;
-use crate::ledger::user::context::Context;
-use crate::ledger::user::state::User;
-use crate::ledger::user::state::delivery::Delivery;
-use crate::ledger::user::state::settled::{CampaignDelivery, Settled, Times};
+use crate::ledger::user::state::settled::{CampaignDelivery, Times};
+use crate::ledger::user::state::settled_records::SettledRecords;
+use crate::ledger::user::{Context, Delivery, Settled, User};
 
-impl User {
-    pub(crate) fn schedule_repeat(&mut self, record: &Settled, at: LedgerTime) {
-        if record.campaign_delivery.is_some() && !record.times.is_forever() && record.times.closes_at > at {
-            self.evaluate_campaigns_at(record.times.closes_at);
-        }
+pub(crate) fn schedule_repeat(user: &mut User, record: &Settled, at: LedgerTime) {
+    if record.campaign_delivery.is_some() && !record.times.is_forever() && record.times.closes_at > at {
+        user.evaluate_campaigns_at(record.times.closes_at);
     }
+}
 
-    /// Schedules an evaluation of the campaigns, unless an earlier one is scheduled.
-    pub fn evaluate_campaigns_at(&mut self, at: LedgerTime) {
-        self.next_repeat_at = if self.next_repeat_at > LedgerTime(0) { self.next_repeat_at.min(at) } else { at };
+/// Re-evaluates campaigns once `next_repeat_at` has passed.
+pub(crate) fn process_due_repeats(user: &mut User, at: LedgerTime) {
+    if user.next_repeat_at == LedgerTime(0) || user.next_repeat_at > at {
+        return;
     }
+    user.evaluated_change.invalidate();
+    user.next_repeat_at = LedgerTime(0);
+    let records: Vec<Settled> = user.settled.iter().filter(|record| record.campaign_delivery.is_some()).collect();
+    records.iter().for_each(|record| schedule_repeat(user, record, at));
+}
 
-    /// Re-evaluates campaigns once `next_repeat_at` has passed.
-    pub fn process_due_repeats(&mut self, at: LedgerTime) {
-        if self.next_repeat_at == LedgerTime(0) || self.next_repeat_at > at {
-            return;
-        }
-        self.evaluated_change.invalidate();
-        self.next_repeat_at = LedgerTime(0);
-        let records: Vec<Settled> = self.settled.iter().filter(|record| record.campaign_delivery.is_some()).collect();
-        records.iter().for_each(|record| self.schedule_repeat(record, at));
+/// Makes the user due when the cap lets a delivery through, or when a message that a device holds ends.
+pub(crate) fn schedule_campaign_timers(user: &mut User, context: &Context<'_>) {
+    let due = |delivery: &Delivery| {
+        let capped_until = cap::wait(user, context.campaigns, delivery, context.at, context.settings.version).and_then(|wait| wait.until);
+        let ends_at = || context.campaigns.message_ends_at(&delivery.content, context.settings.version);
+        capped_until.or_else(|| delivery.is_seen().then(ends_at).flatten())
+    };
+    if let Some(at) = user.buffer.iter().filter_map(due).filter(|at| *at > context.at).min() {
+        user.evaluate_campaigns_at(at);
     }
+}
 
-    /// Makes the user due when the cap lets a delivery through, or when a message that a device holds ends.
-    pub(crate) fn schedule_campaign_timers(&mut self, context: &Context<'_>) {
-        let due = |delivery: &Delivery| {
-            let capped_until = self.cap_wait(context.campaigns, delivery, context.at, context.settings.version).and_then(|wait| wait.until);
-            let ends_at = || context.campaigns.message_ends_at(&delivery.content, context.settings.version);
-            capped_until.or_else(|| delivery.is_seen().then(ends_at).flatten())
-        };
-        if let Some(at) = self.buffer.iter().filter_map(due).filter(|at| *at > context.at).min() {
-            self.evaluate_campaigns_at(at);
-        }
+/// Returns extended copies of the expiring records that must be kept because their campaign's window was
+/// lengthened.
+pub(crate) fn extended_records(settled: &SettledRecords, context: &Context<'_>) -> Vec<Settled> {
+    if !context.settings.version.campaign_window_extends_records() {
+        return Vec::new();
     }
-
-    /// Returns extended copies of the expiring records that must be kept because their campaign's window was
-    /// lengthened.
-    pub(crate) fn extended_records(&self, context: &Context<'_>) -> Vec<Settled> {
-        if !context.settings.version.campaign_window_extends_records() {
-            return Vec::new();
-        }
-        let counts_until = |record: &Settled| context.campaigns.counts_until(record, context.settings.version);
-        let counts = |record: &Settled| {
-            record.is_of_campaign
-                && record.times.forget_at(context.settings.window_carry) <= context.at
-                && record.campaign_delivery.is_none_or(|past| past.was_seen)
-                && counts_until(record) > context.at
-                && context.campaigns.is_blocked_by(&record.id, record)
-        };
-        let extend = |record: Settled| Settled { times: Times { closes_at: counts_until(&record), ..record.times }, ..record };
-        self.settled.iter().filter(counts).map(extend).collect()
-    }
+    let counts_until = |record: &Settled| context.campaigns.counts_until(record, context.settings.version);
+    let counts = |record: &Settled| {
+        record.is_of_campaign
+            && record.times.forget_at(context.settings.window_carry) <= context.at
+            && record.campaign_delivery.is_none_or(|past| past.was_seen)
+            && counts_until(record) > context.at
+            && context.campaigns.is_blocked_by(&record.id, record)
+    };
+    let extend = |record: Settled| Settled { times: Times { closes_at: counts_until(&record), ..record.times }, ..record };
+    settled.iter().filter(counts).map(extend).collect()
 }
 
 impl Campaigns {

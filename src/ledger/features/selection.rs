@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
+use super::follow_up;
 use super::triggers::{Progress, Stage};
 use crate::ledger::campaign::experiment::Goal;
 use crate::ledger::campaign::options::ROLLOUT_ALL;
@@ -24,7 +25,7 @@ use crate::ledger::targeting::attributes::Attributes;
 use crate::ledger::targeting::condition::{Comparison, Condition, Inputs};
 use crate::ledger::targeting::tags::Tags;
 use crate::ledger::targeting::trigger::{Track, Trigger};
-use crate::ledger::user::state::User;
+use crate::ledger::user::User;
 use crate::ledger::user::state::profile::Profile;
 
 /// The requirements that a user must meet.
@@ -125,8 +126,8 @@ impl<'a> Subject<'a> {
     fn prepare<'b>(&self, is_needed: impl Fn(&str) -> bool, followed: impl Iterator<Item = &'b EngagementId>) -> Inputs {
         let followed = followed.filter_map(|id| self.campaigns.get(id)).filter(|campaign| campaign.keeps_user_state());
         let comparison = Comparison::of(self.version);
-        let histories =
-            followed.filter_map(|campaign| Some((campaign.id().clone(), self.user?.history(campaign, self).compared(comparison))));
+        let histories = followed
+            .filter_map(|campaign| Some((campaign.id().clone(), follow_up::history_of(self.user?, campaign, self).compared(comparison))));
         let attributes = self.profile.and_then(|profile| profile.targeting.as_ref()).map(|targeting| &targeting.attributes);
         Inputs::selected(self.tags.map(Attributes::from_tags).as_ref(), attributes, self.at, is_needed)
             .compared(comparison)
@@ -168,7 +169,7 @@ impl<'a> Subject<'a> {
     }
 
     pub(crate) fn lacks_tested_answer(&self, condition: &Condition) -> bool {
-        self.user.is_some_and(|user| user.lacks_tested_answer(condition, self.campaigns))
+        self.user.is_some_and(|user| follow_up::lacks_tested_answer(&user.participations, condition, self.campaigns))
     }
 
     /// Each campaign ID gives every user a fixed position, so raising the share keeps all selected users.

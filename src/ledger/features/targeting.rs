@@ -15,9 +15,7 @@ use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 use crate::ledger::targeting::Identity;
 use crate::ledger::targeting::attributes::{AttributePatch, Attributes};
-use crate::ledger::user::context::Context;
-use crate::ledger::user::state::User;
-use crate::ledger::user::state::settled::Settled;
+use crate::ledger::user::{Context, Settled, User};
 
 /// A user's targeting state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -96,7 +94,7 @@ impl Targeting {
         (TARGETING_BYTES + lists + shown + picked + self.attributes.bytes() + self.write_times.bytes()) as u64
     }
 
-    /// Removes expired entries. `User::pass_triggers` handles the timers of triggers.
+    /// Removes expired entries. `triggers::pass_time` handles the timers of triggers.
     pub fn pass_time(&mut self, at: LedgerTime) {
         if self.attributes_due().is_some_and(|due| due <= at) {
             (self.attributes, self.write_times) = Default::default();
@@ -140,69 +138,67 @@ impl Targeting {
     }
 }
 
-impl User {
-    /// Returns the targeting state for an update. Only an update that creates the user makes the user anonymous.
-    pub(crate) fn targeting_for_update(&mut self, identity: Identity) -> &mut Targeting {
-        let is_new = self.is_empty();
-        let targeting = self.ensure_targeting();
-        targeting.is_anonymous = identity == Identity::Anonymous && (is_new || targeting.is_anonymous);
-        targeting
-    }
+/// Returns the targeting state for an update. Only an update that creates the user makes the user anonymous.
+pub(crate) fn targeting_for_update(user: &mut User, identity: Identity) -> &mut Targeting {
+    let is_new = user.is_empty();
+    let targeting = user.ensure_targeting();
+    targeting.is_anonymous = identity == Identity::Anonymous && (is_new || targeting.is_anonymous);
+    targeting
+}
 
-    /// Gives an anonymous user the normal retention, after a connection or a merge.
-    pub(crate) fn mark_identified(&mut self) {
-        if let Some(targeting) = self.targeting_mut() {
-            targeting.is_anonymous = false;
-        }
+/// Gives an anonymous user the normal retention, after a connection or a merge.
+pub(crate) fn mark_identified(user: &mut User) {
+    if let Some(targeting) = user.targeting_mut() {
+        targeting.is_anonymous = false;
     }
+}
 
-    /// Applies a patch to the stored attributes, unless the result would exceed a limit.
-    pub(crate) fn set_attributes(&mut self, context: &Context<'_>, patch: AttributePatch, capacity: Capacity) -> AttributesReply {
-        let result = if context.settings.version.keeps_write_times() {
-            let write = Identify { patch, identity: Identity::Known, occurred_at: None };
-            let mut editor = Editor::new(self.targeting(), context.at);
-            (editor.apply(&write) == 0).then(|| editor.finish())
-        } else {
-            let before = self.targeting().map(|targeting| targeting.attributes.clone()).unwrap_or_default();
-            before.patched(&patch).map(|attributes| (attributes, WriteTimes::default()))
-        };
-        let Some((attributes, write_times)) = result else { return AttributesReply::TooLarge };
-        let reply = AttributesReply::Set(attributes.clone());
-        if self.store_attributes(context, attributes, write_times, Identity::Known, capacity) { reply } else { AttributesReply::Full }
-    }
+/// Applies a patch to the stored attributes, unless the result would exceed a limit.
+pub(crate) fn set_attributes(user: &mut User, context: &Context<'_>, patch: AttributePatch, capacity: Capacity) -> AttributesReply {
+    let result = if context.settings.version.keeps_write_times() {
+        let write = Identify { patch, identity: Identity::Known, occurred_at: None };
+        let mut editor = Editor::new(user.targeting(), context.at);
+        (editor.apply(&write) == 0).then(|| editor.finish())
+    } else {
+        let before = user.targeting().map(|targeting| targeting.attributes.clone()).unwrap_or_default();
+        before.patched(&patch).map(|attributes| (attributes, WriteTimes::default()))
+    };
+    let Some((attributes, write_times)) = result else { return AttributesReply::TooLarge };
+    let reply = AttributesReply::Set(attributes.clone());
+    if store_attributes(user, context, attributes, write_times, Identity::Known, capacity) { reply } else { AttributesReply::Full }
+}
 
-    /// Applies the changes of an `identify` that are not outdated and that fit the limits for one user.
-    pub(crate) fn identify(&mut self, context: &Context<'_>, identify: &Identify, capacity: Capacity) -> AttributesReply {
-        let mut editor = Editor::new(self.targeting(), context.at);
-        let dropped_count = editor.apply(identify);
-        let (attributes, write_times) = editor.finish();
-        let is_stored = self.store_attributes(context, attributes, write_times, identify.identity, capacity);
-        if is_stored { AttributesReply::Identified { dropped_count } } else { AttributesReply::Full }
-    }
+/// Applies the changes of an `identify` that are not outdated and that fit the limits for one user.
+pub(crate) fn identify(user: &mut User, context: &Context<'_>, identify: &Identify, capacity: Capacity) -> AttributesReply {
+    let mut editor = Editor::new(user.targeting(), context.at);
+    let dropped_count = editor.apply(identify);
+    let (attributes, write_times) = editor.finish();
+    let is_stored = store_attributes(user, context, attributes, write_times, identify.identity, capacity);
+    if is_stored { AttributesReply::Identified { dropped_count } } else { AttributesReply::Full }
+}
 
-    /// Stores the result of an update, or returns `false` if the ledger has no capacity for its growth.
-    fn store_attributes(
-        &mut self,
-        context: &Context<'_>,
-        attributes: Attributes,
-        mut write_times: WriteTimes,
-        identity: Identity,
-        capacity: Capacity,
-    ) -> bool {
-        let can_grow = capacity.accepts_targeting(self);
-        let bytes_before = self.targeting().map_or(0, |targeting| targeting.attributes.bytes());
-        if attributes.bytes() as u64 > bytes_before as u64 + if can_grow { context.bytes_left } else { 0 } {
-            return false;
-        }
-        let targeting = self.targeting_for_update(identity);
-        if !can_grow {
-            // A removal must succeed in a full ledger, and must not use memory there.
-            write_times.limit_removals(&targeting.write_times);
-        }
-        (targeting.attributes, targeting.write_times, targeting.updated_at) = (attributes, write_times, context.at);
-        self.evaluated_change.invalidate();
-        true
+/// Stores the result of an update, or returns `false` if the ledger has no capacity for its growth.
+fn store_attributes(
+    user: &mut User,
+    context: &Context<'_>,
+    attributes: Attributes,
+    mut write_times: WriteTimes,
+    identity: Identity,
+    capacity: Capacity,
+) -> bool {
+    let can_grow = capacity.accepts_targeting(user);
+    let bytes_before = user.targeting().map_or(0, |targeting| targeting.attributes.bytes());
+    if attributes.bytes() as u64 > bytes_before as u64 + if can_grow { context.bytes_left } else { 0 } {
+        return false;
     }
+    let targeting = targeting_for_update(user, identity);
+    if !can_grow {
+        // A removal must succeed in a full ledger, and must not use memory there.
+        write_times.limit_removals(&targeting.write_times);
+    }
+    (targeting.attributes, targeting.write_times, targeting.updated_at) = (attributes, write_times, context.at);
+    user.evaluated_change.invalidate();
+    true
 }
 
 /// The size of a test's record under rule version 7. It is a constant for the same reason.

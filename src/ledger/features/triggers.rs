@@ -10,6 +10,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::{deliveries, eligibility, experiments, targeting, visitors};
 use crate::ledger::campaign::Campaign;
 use crate::ledger::capacity::Capacity;
 use crate::ledger::model::extensible::impl_extensible;
@@ -20,10 +21,7 @@ use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::targeting::Identity;
 use crate::ledger::targeting::trigger::{Track, Trigger};
-use crate::ledger::user::context::Context;
-use crate::ledger::user::settle::Ending;
-use crate::ledger::user::state::User;
-use crate::ledger::user::state::delivery::Delivery;
+use crate::ledger::user::{Context, Delivery, Ending, User};
 
 /// How long, and for how many of a user's newest matching events, a repeated ID is recognized.
 const DEDUPLICATION: Millis = Millis(24 * 3_600_000);
@@ -133,115 +131,113 @@ impl CountedEvents {
     }
 }
 
-impl User {
-    /// Counts an event, once, for each running campaign whose trigger it matches and that the user can still receive.
-    pub(crate) fn track(&mut self, context: &mut Context<'_>, track: &Track, capacity: Capacity) -> TrackReply {
-        if track.issued_at > 0 && self.is_signed_out(track.issued_at) {
-            return TrackReply::SignedOut;
-        }
-        if track.is_visitor {
-            self.set_visited_at(Some(context.at));
-        }
-        if self.targeting().is_some_and(|targeting| targeting.counted.contains(track.key)) && !mutant!(EventCountsTwice) {
-            return TrackReply::Done;
-        }
-        if self.convert(context, track) == TrackReply::Stale {
-            return TrackReply::Stale;
-        }
-        let Some(mut campaigns) = context.campaigns.triggered_by(track, context.at) else { return TrackReply::Stale };
-        campaigns.retain(|campaign| !self.is_visitor() || campaign.spec().options.is_for_visitors);
-        if campaigns.is_empty() {
-            return TrackReply::Done;
-        }
-        if context.bytes_left == 0 || !capacity.accepts_targeting(self) {
-            return TrackReply::Full;
-        }
-        let version = context.settings.version;
-        campaigns.retain(|campaign| {
-            self.may_receive(context.campaigns, context.at, version, campaign.id()) || self.waits_for_trigger(context, campaign)
+/// Counts an event, once, for each running campaign whose trigger it matches and that the user can still receive.
+pub(crate) fn track(user: &mut User, context: &mut Context<'_>, track: &Track, capacity: Capacity) -> TrackReply {
+    if track.issued_at > 0 && user.is_signed_out(track.issued_at) {
+        return TrackReply::SignedOut;
+    }
+    if track.is_visitor {
+        visitors::set_visited_at(user, Some(context.at));
+    }
+    if user.targeting().is_some_and(|targeting| targeting.counted.contains(track.key)) && !mutant!(EventCountsTwice) {
+        return TrackReply::Done;
+    }
+    if experiments::convert(&mut user.participations, context, track) == TrackReply::Stale {
+        return TrackReply::Stale;
+    }
+    let Some(mut campaigns) = context.campaigns.triggered_by(track, context.at) else { return TrackReply::Stale };
+    campaigns.retain(|campaign| !user.is_visitor() || campaign.spec().options.is_for_visitors);
+    if campaigns.is_empty() {
+        return TrackReply::Done;
+    }
+    if context.bytes_left == 0 || !capacity.accepts_targeting(user) {
+        return TrackReply::Full;
+    }
+    let version = context.settings.version;
+    campaigns.retain(|campaign| {
+        deliveries::may_receive(user, context.campaigns, context.at, version, campaign.id())
+            || eligibility::waits_for_trigger(user, context, campaign)
+    });
+    let targeting = targeting::targeting_for_update(user, if track.is_anonymous { Identity::Anonymous } else { Identity::Known });
+    targeting.counted.insert(track.key, context.at);
+    targeting.progress.retain(|progress| context.campaigns.is_current(&progress.campaign, progress.campaign_number));
+    for campaign in campaigns {
+        let Some(trigger) = campaign.trigger() else { continue };
+        let earlier = targeting.progress.iter().position(|progress| progress.campaign_number == campaign.number);
+        let earlier = earlier.map(|index| targeting.progress.remove(index)).filter(|progress| progress.is_of(&campaign));
+        let mut progress = earlier.unwrap_or_else(|| Progress {
+            campaign: campaign.id().clone(),
+            campaign_number: campaign.number,
+            trigger: trigger.fingerprint(),
+            count: 0,
+            last_event_at: context.at,
+            stage: Stage::Counting,
         });
-        let targeting = self.targeting_for_update(if track.is_anonymous { Identity::Anonymous } else { Identity::Known });
-        targeting.counted.insert(track.key, context.at);
-        targeting.progress.retain(|progress| context.campaigns.is_current(&progress.campaign, progress.campaign_number));
-        for campaign in campaigns {
-            let Some(trigger) = campaign.trigger() else { continue };
-            let earlier = targeting.progress.iter().position(|progress| progress.campaign_number == campaign.number);
-            let earlier = earlier.map(|index| targeting.progress.remove(index)).filter(|progress| progress.is_of(&campaign));
-            let mut progress = earlier.unwrap_or_else(|| Progress {
-                campaign: campaign.id().clone(),
-                campaign_number: campaign.number,
-                trigger: trigger.fingerprint(),
-                count: 0,
-                last_event_at: context.at,
-                stage: Stage::Counting,
-            });
-            // An edit may have raised the count after the trigger fired.
-            if progress.count < trigger.count && version.requires_eligibility_until_shown() {
+        // An edit may have raised the count after the trigger fired.
+        if progress.count < trigger.count && version.requires_eligibility_until_shown() {
+            progress.stage = Stage::Counting;
+        }
+        progress.count_event(trigger, track.occurred_at.map_or(context.at, |at| at.min(context.at)), context.at);
+        targeting.progress.push(progress);
+    }
+    pass_time(user, context);
+    TrackReply::Done
+}
+
+/// Ends the stages that are due.
+pub(crate) fn pass_time(user: &mut User, context: &mut Context<'_>) {
+    let (at, version) = (context.at, context.settings.version);
+    while let Some((retention, list)) = user.targeting_mut().map(|targeting| (targeting.retention(), &mut targeting.progress))
+        && let Some(index) = list.iter().position(|progress| progress.due(retention) <= at)
+    {
+        let number = list[index].campaign_number;
+        match list[index].stage {
+            Stage::Counting => drop(list.remove(index)),
+            Stage::Delayed { until, .. } => {
+                list[index].stage = Stage::Ready { until };
+                user.evaluated_change.invalidate();
+                let has_delivery =
+                    user.buffer.iter().any(|delivery| delivery.content.campaign() == Some(number) && !delivery.is_on_demand());
+                if has_delivery && version.requires_eligibility_until_shown() {
+                    mark_delivered(user, Some(number));
+                }
+            }
+            Stage::Ready { .. } | Stage::Delivered { .. } => {
+                let progress = &mut list[index];
+                // After an edit of the trigger, the delivery waits for the new one.
+                let is_current = context.campaigns.get(&progress.campaign).is_some_and(|campaign| progress.has_fired(campaign, version));
                 progress.stage = Stage::Counting;
-            }
-            progress.count_event(trigger, track.occurred_at.map_or(context.at, |at| at.min(context.at)), context.at);
-            targeting.progress.push(progress);
-        }
-        self.pass_triggers(context);
-        TrackReply::Done
-    }
-
-    /// Ends the stages that are due.
-    pub(crate) fn pass_triggers(&mut self, context: &mut Context<'_>) {
-        let (at, version) = (context.at, context.settings.version);
-        while let Some((retention, list)) = self.targeting_mut().map(|targeting| (targeting.retention(), &mut targeting.progress))
-            && let Some(index) = list.iter().position(|progress| progress.due(retention) <= at)
-        {
-            let number = list[index].campaign_number;
-            match list[index].stage {
-                Stage::Counting => drop(list.remove(index)),
-                Stage::Delayed { until, .. } => {
-                    list[index].stage = Stage::Ready { until };
-                    self.evaluated_change.invalidate();
-                    let has_delivery =
-                        self.buffer.iter().any(|delivery| delivery.content.campaign() == Some(number) && !delivery.is_on_demand());
-                    if has_delivery && version.requires_eligibility_until_shown() {
-                        self.mark_delivered(Some(number));
-                    }
-                }
-                Stage::Ready { .. } | Stage::Delivered { .. } => {
-                    let progress = &mut list[index];
-                    // After an edit of the trigger, the delivery waits for the new one.
-                    let is_current =
-                        context.campaigns.get(&progress.campaign).is_some_and(|campaign| progress.has_fired(campaign, version));
-                    progress.stage = Stage::Counting;
-                    if is_current || !version.requires_eligibility_until_shown() {
-                        self.expire_unseen(context, number);
-                    }
+                if is_current || !version.requires_eligibility_until_shown() {
+                    expire_unseen(user, context, number);
                 }
             }
         }
     }
+}
 
-    fn expire_unseen(&mut self, context: &mut Context<'_>, campaign: u64) {
-        let is_late = |delivery: &Delivery| {
-            let is_unseen = !delivery.is_seen() && !delivery.is_exempt();
-            delivery.content.campaign() == Some(campaign) && is_unseen && context.campaigns.has_trigger(&delivery.content)
-        };
-        if let Some(index) = self.buffer.position(is_late) {
-            self.settle(context, index, Ending::because(State::Expired, Reason::Ttl));
+fn expire_unseen(user: &mut User, context: &mut Context<'_>, campaign: u64) {
+    let is_late = |delivery: &Delivery| {
+        let is_unseen = !delivery.is_seen() && !delivery.is_exempt();
+        delivery.content.campaign() == Some(campaign) && is_unseen && context.campaigns.has_trigger(&delivery.content)
+    };
+    if let Some(index) = user.buffer.position(is_late) {
+        user.settle(context, index, Ending::because(State::Expired, Reason::Ttl));
+    }
+}
+
+/// Records that a campaign has a delivery, so that one trigger never creates a second.
+pub(crate) fn mark_delivered(user: &mut User, campaign: Option<u64>) {
+    let list = user.targeting_mut().into_iter().flat_map(|targeting| &mut targeting.progress);
+    for progress in list.filter(|progress| Some(progress.campaign_number) == campaign) {
+        if let Stage::Ready { until } = progress.stage {
+            progress.stage = Stage::Delivered { until };
         }
     }
+}
 
-    /// Records that a campaign has a delivery, so that one trigger never creates a second.
-    pub(crate) fn mark_delivered(&mut self, campaign: Option<u64>) {
-        let list = self.targeting_mut().into_iter().flat_map(|targeting| &mut targeting.progress);
-        for progress in list.filter(|progress| Some(progress.campaign_number) == campaign) {
-            if let Stage::Ready { until } = progress.stage {
-                progress.stage = Stage::Delivered { until };
-            }
-        }
-    }
-
-    /// Resets the count of a campaign that was shown. Its next round needs the full count again.
-    pub(crate) fn finish_trigger(&mut self, campaign: Option<u64>) {
-        if let Some(targeting) = self.targeting_mut() {
-            targeting.progress.retain(|progress| Some(progress.campaign_number) != campaign);
-        }
+/// Resets the count of a campaign that was shown. Its next round needs the full count again.
+pub(crate) fn finish(user: &mut User, campaign: Option<u64>) {
+    if let Some(targeting) = user.targeting_mut() {
+        targeting.progress.retain(|progress| Some(progress.campaign_number) != campaign);
     }
 }

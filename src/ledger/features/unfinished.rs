@@ -8,16 +8,15 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use super::participation::Participations;
+use super::requests;
 use crate::ledger::campaign::Campaign;
 use crate::ledger::model::ids::{EngagementId, UserId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::responses::{PendingDuplicate, ResponseChange, ResponseKey};
-use crate::ledger::user::context::Context;
-use crate::ledger::user::settle::Ending;
-use crate::ledger::user::state::User;
-use crate::ledger::user::state::delivery::Delivery;
-use crate::ledger::user::state::settled::{Settled, is_done};
+use crate::ledger::user::state::settled::is_done;
+use crate::ledger::user::{Context, Delivery, Ending, Settled, User};
 
 /// The leftovers of one round.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -77,99 +76,92 @@ impl Context<'_> {
     }
 }
 
-impl User {
-    /// Returns the leftovers of the current round. Rule version 9 did not store them, so the records stand in.
-    pub(crate) fn unfinished(&self, context: &Context<'_>, campaign: &Campaign) -> Unfinished {
-        let stored = self.participations.get(campaign.number).unfinished.filter(|own| own.is_of_round(campaign, context.at));
-        stored.unwrap_or_else(|| {
-            let mut derived = Unfinished { round: campaign.round, ..Unfinished::default() };
-            let answered = self.records_of(campaign).filter(|record| record.state != State::Completed && record.has_response(context));
-            for record in answered.filter(|record| record.is_of_round(context, campaign) && !campaign.repeats_on_request()) {
-                derived.since = derived.since.max(record.window_since());
-                derived.responses.insert((record.window, None));
-            }
-            derived
-        })
-    }
+/// Returns the leftovers of the current round. Rule version 9 did not store them, so the records stand in.
+pub(crate) fn current(user: &User, context: &Context<'_>, campaign: &Campaign) -> Unfinished {
+    let stored = user.participations.get(campaign.number).unfinished.filter(|own| own.is_of_round(campaign, context.at));
+    stored.unwrap_or_else(|| {
+        let mut derived = Unfinished { round: campaign.round, ..Unfinished::default() };
+        let answered =
+            requests::records_of(&user.settled, campaign).filter(|record| record.state != State::Completed && record.has_response(context));
+        for record in answered.filter(|record| record.is_of_round(context, campaign) && !campaign.repeats_on_request()) {
+            derived.since = derived.since.max(record.window_since());
+            derived.responses.insert((record.window, None));
+        }
+        derived
+    })
+}
 
-    /// Changes the leftovers. An entry that becomes empty stays, because the records no longer tell what counts.
-    pub(crate) fn update_unfinished(
-        &mut self,
-        context: &Context<'_>,
-        campaign: &Campaign,
-        since: LedgerTime,
-        change: impl FnOnce(&mut Unfinished),
-    ) {
-        let mut unfinished = self.unfinished(context, campaign);
-        let was_empty = unfinished.is_empty();
-        unfinished.since = unfinished.since.max(since);
-        change(&mut unfinished);
-        if !was_empty || !unfinished.is_empty() {
-            self.participations.update(campaign.number, |own| own.unfinished = Some(unfinished));
+/// Changes the leftovers. An entry that becomes empty stays, because the records no longer tell what counts.
+pub(crate) fn update(user: &mut User, context: &Context<'_>, campaign: &Campaign, since: LedgerTime, change: impl FnOnce(&mut Unfinished)) {
+    let mut unfinished = current(user, context, campaign);
+    let was_empty = unfinished.is_empty();
+    unfinished.since = unfinished.since.max(since);
+    change(&mut unfinished);
+    if !was_empty || !unfinished.is_empty() {
+        user.participations.update(campaign.number, |own| own.unfinished = Some(unfinished));
+    }
+}
+
+/// Drops the leftovers, because a new round begins.
+pub(crate) fn clear(participations: &mut Participations, context: &Context<'_>, id: &EngagementId) {
+    if let Some(campaign) = context.campaigns.get(id).filter(|campaign| participations.get(campaign.number).unfinished.is_some()) {
+        participations.update(campaign.number, |own| own.unfinished = None);
+    }
+}
+
+/// Stores what a delivery that ends leaves behind.
+pub(crate) fn keep(user: &mut User, context: &Context<'_>, delivery: &Delivery, ending: &Ending) {
+    let Some(campaign) = context.tracked_campaign(delivery.content.campaign()) else { return };
+    let since = if is_done(ending.state) { context.at } else { delivery.published_at };
+    update(user, context, campaign, since, |own| {
+        if ending.state == State::Completed {
+            return own.ticks.clear();
+        }
+        if delivery.data().is_some() && !ending.is_duplicate && !campaign.repeats_on_request() {
+            own.responses.insert((delivery.window, None));
+        }
+        if !mutant!(DismissalDropsTicks) {
+            own.ticks.extend(context.campaigns.ticked_items(&delivery.id(), delivery.arm, delivery.data()));
+        }
+    });
+}
+
+/// Makes the person's earlier unfinished responses duplicates, because the delivery in `window` has data.
+pub(crate) fn count_once(user: &mut User, context: &mut Context<'_>, campaign_number: Option<u64>, window: WindowId) {
+    let Some(campaign) = context.tracked_campaign(campaign_number).filter(|_| !mutant!(EarlierResponseCounts)) else { return };
+    let (campaign_number, mut earlier) = (campaign.number, BTreeSet::new());
+    update(user, context, campaign, LedgerTime(0), |own| earlier = std::mem::take(&mut own.responses));
+    earlier.remove(&(window, None));
+    for (window, merged_id) in earlier {
+        let key = ResponseKey { campaign: campaign_number, user: merged_id.unwrap_or_else(|| context.user.clone()), window };
+        if key.user == *context.user {
+            context.responses.push(ResponseChange::MarkDuplicate(key, context.at));
+        } else {
+            context.campaigns.collection.pending_duplicates.insert(PendingDuplicate { key, user: context.user.clone() });
         }
     }
+}
 
-    /// Drops the leftovers, because a new round begins.
-    pub(crate) fn clear_unfinished(&mut self, context: &Context<'_>, id: &EngagementId) {
-        if let Some(campaign) = context.campaigns.get(id).filter(|campaign| self.participations.get(campaign.number).unfinished.is_some()) {
-            self.participations.update(campaign.number, |own| own.unfinished = None);
-        }
+/// Lets a late answer count, unless a later or completed delivery has data. Returns whether it is a duplicate.
+pub(crate) fn count_late_answer(user: &mut User, context: &mut Context<'_>, record: &Settled) -> bool {
+    let number = record.campaign_delivery.map(|past| past.campaign_number);
+    let counts_once = |campaign: &&Campaign| !campaign.repeats_on_request() && record.is_of_round(context, campaign);
+    let Some(campaign) = context.tracked_campaign(number).filter(counts_once) else { return false };
+    let (campaign_number, mut unfinished) = (campaign.number, current(user, context, campaign));
+    if unfinished.responses.contains(&(record.window, None)) {
+        return false;
     }
-
-    /// Stores what a delivery that ends leaves behind.
-    pub(crate) fn keep_unfinished(&mut self, context: &Context<'_>, delivery: &Delivery, ending: &Ending) {
-        let Some(campaign) = context.tracked_campaign(delivery.content.campaign()) else { return };
-        let since = if is_done(ending.state) { context.at } else { delivery.published_at };
-        self.update_unfinished(context, campaign, since, |own| {
-            if ending.state == State::Completed {
-                return own.ticks.clear();
-            }
-            if delivery.data().is_some() && !ending.is_duplicate && !campaign.repeats_on_request() {
-                own.responses.insert((delivery.window, None));
-            }
-            if !mutant!(DismissalDropsTicks) {
-                own.ticks.extend(context.campaigns.ticked_items(&delivery.id(), delivery.arm, delivery.data()));
-            }
-        });
+    let is_answered_completion =
+        |other: Settled| other.state == State::Completed && other.has_response(context) && other.is_of_round(context, campaign);
+    let is_duplicate = unfinished.responses.last().is_some_and(|(window, _)| *window > record.window)
+        || user.buffer.of(&record.id).any(|open| open.data().is_some())
+        || requests::records_of(&user.settled, campaign).any(is_answered_completion);
+    if !is_duplicate {
+        count_once(user, context, number, record.window);
+        unfinished.responses = BTreeSet::from([(record.window, None)]);
     }
-
-    /// Makes the person's earlier unfinished responses duplicates, because the delivery in `window` has data.
-    pub(crate) fn count_once(&mut self, context: &mut Context<'_>, campaign_number: Option<u64>, window: WindowId) {
-        let Some(campaign) = context.tracked_campaign(campaign_number).filter(|_| !mutant!(EarlierResponseCounts)) else { return };
-        let (campaign_number, mut earlier) = (campaign.number, BTreeSet::new());
-        self.update_unfinished(context, campaign, LedgerTime(0), |own| earlier = std::mem::take(&mut own.responses));
-        earlier.remove(&(window, None));
-        for (window, merged_id) in earlier {
-            let key = ResponseKey { campaign: campaign_number, user: merged_id.unwrap_or_else(|| context.user.clone()), window };
-            if key.user == *context.user {
-                context.responses.push(ResponseChange::MarkDuplicate(key, context.at));
-            } else {
-                context.campaigns.collection.pending_duplicates.insert(PendingDuplicate { key, user: context.user.clone() });
-            }
-        }
-    }
-
-    /// Lets a late answer count, unless a later or completed delivery has data. Returns whether it is a duplicate.
-    pub(crate) fn count_late_answer(&mut self, context: &mut Context<'_>, record: &Settled) -> bool {
-        let number = record.campaign_delivery.map(|past| past.campaign_number);
-        let counts_once = |campaign: &&Campaign| !campaign.repeats_on_request() && record.is_of_round(context, campaign);
-        let Some(campaign) = context.tracked_campaign(number).filter(counts_once) else { return false };
-        let (campaign_number, mut unfinished) = (campaign.number, self.unfinished(context, campaign));
-        if unfinished.responses.contains(&(record.window, None)) {
-            return false;
-        }
-        let is_answered_completion =
-            |other: Settled| other.state == State::Completed && other.has_response(context) && other.is_of_round(context, campaign);
-        let is_duplicate = unfinished.responses.last().is_some_and(|(window, _)| *window > record.window)
-            || self.buffer.of(&record.id).any(|open| open.data().is_some())
-            || self.records_of(campaign).any(is_answered_completion);
-        if !is_duplicate {
-            self.count_once(context, number, record.window);
-            unfinished.responses = BTreeSet::from([(record.window, None)]);
-        }
-        // It is stored even if it is empty, or the record would pass for a response that counts.
-        unfinished.since = unfinished.since.max(record.window_since());
-        self.participations.update(campaign_number, |own| own.unfinished = Some(unfinished));
-        is_duplicate
-    }
+    // It is stored even if it is empty, or the record would pass for a response that counts.
+    unfinished.since = unfinished.since.max(record.window_since());
+    user.participations.update(campaign_number, |own| own.unfinished = Some(unfinished));
+    is_duplicate
 }

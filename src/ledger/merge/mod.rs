@@ -1,7 +1,7 @@
 //! Merging two user IDs, typically after an anonymous visitor signs in.
 //!
 //! All state of the source ID moves to the target ID in parts, possibly between shards. Later commands for the source
-//! are redirected to the target. Start with [`MergeStep`] and `User::merge`. `combine` decides which of two copies
+//! are redirected to the target. Start with [`MergeStep`] and `apply_step`. `combine` decides which of two copies
 //! stays, `spread` handles device-scoped engagements, and `campaigns` moves assignments and responses. `apply::redirect`
 //! decides which commands for the source reach the target.
 //!
@@ -21,7 +21,8 @@ use serde::{Deserialize, Serialize};
 
 use super::features::participation::Participation;
 use super::features::targeting::Targeting;
-use super::features::unfinished::Unfinished;
+use super::features::unfinished::{self, Unfinished};
+use super::features::{deliveries, lapse, triggers};
 use super::model::command::Key;
 use super::model::effect::{Action, CloseReason};
 use super::model::extensible::impl_extensible;
@@ -32,13 +33,9 @@ use super::model::version::Version;
 use super::outcomes::outcome::Reason;
 use super::responses::{Response, ResponseKey};
 use super::user::aliases::KeyAlias;
-use super::user::context::Context;
-use super::user::settle::Ending;
-use super::user::state::User;
-use super::user::state::delivery::Delivery;
+use super::user::state::device::Devices;
 use super::user::state::profile::{GroupShown, Listing, Profile};
-use super::user::state::settled::Settled;
-use super::user::state::spread::Spread;
+use super::user::{Context, Delivery, Ending, Settled, Spread, User};
 
 /// Maximum number of items in one [`Part`].
 const PART_COUNT: usize = 64;
@@ -254,199 +251,192 @@ pub(crate) enum Stage {
     Forgotten(u32),
 }
 
-impl User {
-    /// Applies one merge step. `other` is the other ID of the merge.
-    pub fn merge(&mut self, context: &mut Context<'_>, other: &UserId, step: &MergeStep) -> MergeReply {
-        match step {
-            MergeStep::Begin => self.begin_merge(context, other),
-            MergeStep::Give { taken } => self.export_part(context, other, *taken),
-            MergeStep::Take(part) => self.receive_part(context, other, part, &[]),
-            MergeStep::TakeWithResponses(part, responses) => self.receive_part(context, other, part, responses),
-            MergeStep::Given => {
-                let merged = self.profile.as_mut().and_then(|profile| profile.merged.as_mut());
-                for moved in merged.filter(|merged| merged.into == *other).and_then(|merged| merged.moving.take()).into_iter().flatten() {
-                    if let MergeItem::Delivery(delivery) = moved {
-                        context.remove_moved_response(&delivery);
-                    }
+/// Applies one merge step. `other` is the other ID of the merge.
+pub(crate) fn apply_step(user: &mut User, context: &mut Context<'_>, other: &UserId, step: &MergeStep) -> MergeReply {
+    match step {
+        MergeStep::Begin => begin_merge(user, context, other),
+        MergeStep::Give { taken } => export_part(user, context, other, *taken),
+        MergeStep::Take(part) => receive_part(user, context, other, part, &[]),
+        MergeStep::TakeWithResponses(part, responses) => receive_part(user, context, other, part, responses),
+        MergeStep::Given => {
+            let merged = user.profile.as_mut().and_then(|profile| profile.merged.as_mut());
+            for moved in merged.filter(|merged| merged.into == *other).and_then(|merged| merged.moving.take()).into_iter().flatten() {
+                if let MergeItem::Delivery(delivery) = moved {
+                    context.remove_moved_response(&delivery);
                 }
-                MergeReply::Done
             }
-            MergeStep::Forget { taken } => {
-                self.restore_untransferred(*taken as usize);
-                self.forget(context);
-                MergeReply::Done
-            }
-            MergeStep::End | MergeStep::EndAndKeep | MergeStep::GiveUp | MergeStep::Unlink => self.end_merge(context, other, step),
-            MergeStep::MarkDuplicate { .. } | MergeStep::DuplicateMarked { .. } => unreachable!("`Ledger::merge` applies these"),
+            MergeReply::Done
         }
+        MergeStep::Forget { taken } => {
+            restore_untransferred(user, *taken as usize);
+            user.forget(context);
+            MergeReply::Done
+        }
+        MergeStep::End | MergeStep::EndAndKeep | MergeStep::GiveUp | MergeStep::Unlink => end_merge(user, context, other, step),
+        MergeStep::MarkDuplicate { .. } | MergeStep::DuplicateMarked { .. } => unreachable!("`Ledger::merge` applies these"),
     }
+}
 
-    fn begin_merge(&mut self, context: &Context<'_>, from: &UserId) -> MergeReply {
-        if let Some(into) = self.merged_into() {
-            return MergeReply::Into(into.clone());
-        }
-        self.store_unfinished(context);
-        let merges = &mut self.profile.get_or_insert_default().merges;
-        match merges.iter().position(|merge| merge.from == *from) {
-            Some(index) => match merges[index].stage {
-                Stage::Taking(taken) => return MergeReply::Taken(taken),
-                Stage::Forgotten(_) => return MergeReply::Busy,
-                // Merge again, because the old ID may have been used after its redirect was removed.
-                Stage::Over => drop(merges.remove(index)),
-            },
-            None if merges.len() >= MERGES_MAX => return MergeReply::Full,
-            None => {}
-        }
-        merges.push(Merge { from: from.clone(), at: context.at, stage: Stage::Taking(0) });
-        MergeReply::Taken(0)
+fn begin_merge(user: &mut User, context: &Context<'_>, from: &UserId) -> MergeReply {
+    if let Some(into) = user.merged_into() {
+        return MergeReply::Into(into.clone());
     }
-
-    fn export_part(&mut self, context: &mut Context<'_>, into: &UserId, taken: u32) -> MergeReply {
-        // Merges into this ID must finish first, so that their items move too.
-        if self.open_merges().next().is_some() {
-            return MergeReply::Busy;
-        }
-        if self.merged().is_none() {
-            // The caller is resuming a merge that is over: the user was erased, and this ID now belongs to a new user.
-            if taken > 0 && context.settings.version.merge_detects_erased_source() {
-                return MergeReply::Unknown;
-            }
-            self.prepare_transfer(context, into);
-        }
-        match self.merged() {
-            Some(merged) if merged.into == *into => {
-                let items = merged.moving.iter().flatten().skip(taken as usize).take(PART_COUNT).cloned();
-                MergeReply::Part(Arc::new(Part { taken, items: items.collect() }))
-            }
-            Some(merged) => MergeReply::Into(merged.into.clone()),
-            None => MergeReply::Unknown,
-        }
+    campaigns::store_unfinished(user, context);
+    let merges = &mut user.profile.get_or_insert_default().merges;
+    match merges.iter().position(|merge| merge.from == *from) {
+        Some(index) => match merges[index].stage {
+            Stage::Taking(taken) => return MergeReply::Taken(taken),
+            Stage::Forgotten(_) => return MergeReply::Busy,
+            // Merge again, because the old ID may have been used after its redirect was removed.
+            Stage::Over => drop(merges.remove(index)),
+        },
+        None if merges.len() >= MERGES_MAX => return MergeReply::Full,
+        None => {}
     }
+    merges.push(Merge { from: from.clone(), at: context.at, stage: Stage::Taking(0) });
+    MergeReply::Taken(0)
+}
 
-    /// Returns when the delivery is certain to be off all screens. A device on a lease may still show it.
-    fn off_screens_at(&self, delivery: &Delivery) -> LedgerTime {
-        let shown_on = delivery.holders().iter().map(|holder| &holder.device).chain(delivery.former());
-        let leases = shown_on.filter(|_| delivery.is_single_holder()).filter_map(|device| self.devices.get(device)?.lease_until);
-        leases.max().unwrap_or_default()
+fn export_part(user: &mut User, context: &mut Context<'_>, into: &UserId, taken: u32) -> MergeReply {
+    // Merges into this ID must finish first, so that their items move too.
+    if user.open_merges().next().is_some() {
+        return MergeReply::Busy;
     }
-
-    /// Closes the source's connections and converts its state into the list of items to transfer.
-    fn prepare_transfer(&mut self, context: &mut Context<'_>, into: &UserId) {
-        for device in self.devices.iter().filter(|device| device.is_attached()) {
-            context.send(device.connection, Action::Close(CloseReason::Merged));
+    if user.merged().is_none() {
+        // The caller is resuming a merge that is over: the user was erased, and this ID now belongs to a new user.
+        if taken > 0 && context.settings.version.merge_detects_erased_source() {
+            return MergeReply::Unknown;
         }
-        let real = self.buffer.iter().filter(|delivery| !delivery.is_test);
-        let mut deliveries: Vec<Delivery> = real.map(|delivery| delivery.without_holders(self.off_screens_at(delivery))).collect();
-        deliveries.sort_by_key(|delivery| delivery.sequence);
-        let unfinished = self.move_unfinished(context);
-        let participations = self.moved_participations(context);
-        let User { settled, spreads, profile, .. } = std::mem::take(self);
-        let Profile { listed, groups, signed_out, merges, key_aliases, targeting, .. } =
-            profile.map(|profile| *profile).unwrap_or_default();
-        // Only this shard can tell whether a record still blocks its campaign, because window IDs are per shard.
-        let is_blocking_campaign =
-            |record: &Settled| !context.settings.version.merge_voids_stale_records() || context.campaigns.is_blocked_by(&record.id, record);
-        let void_if_stale =
-            |record: Settled| if is_blocking_campaign(&record) { record } else { Settled { reason: Some(Reason::Reset), ..record } };
-        let mut records: Vec<Settled> = settled.iter().map(void_if_stale).collect();
-        records.sort_by_key(|record| record.sequence);
-        let moving = unfinished.into_iter().chain(records.into_iter().map(MergeItem::Settled));
-        let moving = moving.chain(deliveries.into_iter().map(MergeItem::Delivery)).chain(participations);
-        let moving = moving.chain(spreads.into_iter().map(MergeItem::Spread)).chain(listed.into_iter().map(MergeItem::Listing));
-        let moving = moving.chain(groups.into_iter().map(MergeItem::Shown)).chain(key_aliases.into_iter().map(MergeItem::Key));
-        let moving: Vec<MergeItem> =
-            moving.chain(merges.into_iter().map(MergeItem::Merge)).chain(targeting.map(MergeItem::Targeting)).collect();
-        let is_limited = context.user.is_of_visitor() && context.settings.version.limits_merged_visitors();
-        let visitor_keys = is_limited.then(|| moving.iter().filter_map(MergeItem::key).collect());
-        let merged = Some(Merged { into: into.clone(), at: context.at, moving: Some(moving), visitor_keys });
-        self.profile = Some(Box::new(Profile { signed_out, merged, ..Profile::default() }));
+        prepare_transfer(user, context, into);
     }
-
-    /// Restores the items that the target has not received, so that erasing the source ends them properly.
-    fn restore_untransferred(&mut self, taken: usize) {
-        let Some(merged) = self.profile.as_mut().and_then(|profile| profile.merged.take()) else { return };
-        for item in merged.moving.into_iter().flatten().skip(taken) {
-            match item {
-                MergeItem::Delivery(delivery) => self.buffer.insert(delivery),
-                MergeItem::Spread(spread) => self.spreads.push(spread),
-                MergeItem::Listing(listing) => self.profile.get_or_insert_default().listed.push(listing),
-                MergeItem::Merge(merge) => self.profile.get_or_insert_default().merges.push(merge),
-                MergeItem::Participation { participation, .. } => {
-                    self.participations.update(participation.campaign_number, |own| *own = participation)
-                }
-                MergeItem::Settled(_)
-                | MergeItem::Shown(_)
-                | MergeItem::Key(_)
-                | MergeItem::Targeting(_)
-                | MergeItem::Unfinished { .. } => {}
-            }
+    match user.merged() {
+        Some(merged) if merged.into == *into => {
+            let items = merged.moving.iter().flatten().skip(taken as usize).take(PART_COUNT).cloned();
+            MergeReply::Part(Arc::new(Part { taken, items: items.collect() }))
         }
+        Some(merged) => MergeReply::Into(merged.into.clone()),
+        None => MergeReply::Unknown,
     }
+}
 
-    fn receive_part(&mut self, context: &mut Context<'_>, from: &UserId, part: &Part, responses: &[Response]) -> MergeReply {
-        let stage = |user: &User| user.open_merges().find(|(known, _)| *known == from).map(|(_, stage)| stage);
-        let Some(Stage::Taking(taken)) = stage(self) else { return MergeReply::Unknown };
-        if part.taken != taken {
-            return MergeReply::Taken(taken);
-        }
-        part.items.iter().for_each(|item| self.receive_item(context, from, item.clone(), responses));
-        self.restrict_to_requests(context);
-        // The new items may change which campaigns the user should receive.
-        self.evaluated_change.invalidate();
-        let taken = taken + part.items.len() as u32;
-        let merges = self.profile.iter_mut().flat_map(|profile| &mut profile.merges);
-        merges.filter(|merge| merge.from == *from).for_each(|merge| merge.stage = Stage::Taking(taken));
-        MergeReply::Taken(taken)
+/// Returns when the delivery is certain to be off all screens. A device on a lease may still show it.
+fn off_screens_at(devices: &Devices, delivery: &Delivery) -> LedgerTime {
+    let shown_on = delivery.holders().iter().map(|holder| &holder.device).chain(delivery.former());
+    let leases = shown_on.filter(|_| delivery.is_single_holder()).filter_map(|device| devices.get(device)?.lease_until);
+    leases.max().unwrap_or_default()
+}
+
+/// Closes the source's connections and converts its state into the list of items to transfer.
+fn prepare_transfer(user: &mut User, context: &mut Context<'_>, into: &UserId) {
+    for device in user.devices.iter().filter(|device| device.is_attached()) {
+        context.send(device.connection, Action::Close(CloseReason::Merged));
     }
+    let real = user.buffer.iter().filter(|delivery| !delivery.is_test);
+    let mut deliveries: Vec<Delivery> = real.map(|delivery| delivery.without_holders(off_screens_at(&user.devices, delivery))).collect();
+    deliveries.sort_by_key(|delivery| delivery.sequence);
+    let unfinished = campaigns::move_unfinished(user, context);
+    let participations = campaigns::moved_participations(user, context);
+    let User { settled, spreads, profile, .. } = std::mem::take(user);
+    let Profile { listed, groups, signed_out, merges, key_aliases, targeting, .. } = profile.map(|profile| *profile).unwrap_or_default();
+    // Only this shard can tell whether a record still blocks its campaign, because window IDs are per shard.
+    let is_blocking_campaign =
+        |record: &Settled| !context.settings.version.merge_voids_stale_records() || context.campaigns.is_blocked_by(&record.id, record);
+    let void_if_stale =
+        |record: Settled| if is_blocking_campaign(&record) { record } else { Settled { reason: Some(Reason::Reset), ..record } };
+    let mut records: Vec<Settled> = settled.iter().map(void_if_stale).collect();
+    records.sort_by_key(|record| record.sequence);
+    let moving = unfinished.into_iter().chain(records.into_iter().map(MergeItem::Settled));
+    let moving = moving.chain(deliveries.into_iter().map(MergeItem::Delivery)).chain(participations);
+    let moving = moving.chain(spreads.into_iter().map(MergeItem::Spread)).chain(listed.into_iter().map(MergeItem::Listing));
+    let moving = moving.chain(groups.into_iter().map(MergeItem::Shown)).chain(key_aliases.into_iter().map(MergeItem::Key));
+    let moving: Vec<MergeItem> =
+        moving.chain(merges.into_iter().map(MergeItem::Merge)).chain(targeting.map(MergeItem::Targeting)).collect();
+    let is_limited = context.user.is_of_visitor() && context.settings.version.limits_merged_visitors();
+    let visitor_keys = is_limited.then(|| moving.iter().filter_map(MergeItem::key).collect());
+    let merged = Some(Merged { into: into.clone(), at: context.at, moving: Some(moving), visitor_keys });
+    user.profile = Some(Box::new(Profile { signed_out, merged, ..Profile::default() }));
+}
 
-    fn end_merge(&mut self, context: &mut Context<'_>, from: &UserId, step: &MergeStep) -> MergeReply {
-        if *step == MergeStep::Unlink {
-            self.forget_merged_id(from);
-        }
-        // Only now is it certain which open deliveries stay.
-        let answered = self.buffer.iter().filter(|own| own.data().is_some()).map(|own| (own.content.campaign(), own.window));
-        for (campaign, window) in Vec::from_iter(answered) {
-            self.count_once(context, campaign, window);
-        }
-        let merges = &mut self.profile.get_or_insert_default().merges;
-        let Some(index) = merges.iter().position(|merge| merge.from == *from) else { return MergeReply::Unknown };
-        match (merges[index].stage, step) {
-            (Stage::Taking(_), MergeStep::End) => merges[index].stage = Stage::Over,
-            (Stage::Taking(_), MergeStep::EndAndKeep) => (merges[index].stage, merges[index].at) = (Stage::Over, NEVER),
-            (Stage::Forgotten(_), MergeStep::End | MergeStep::EndAndKeep)
-            | (Stage::Taking(0), MergeStep::GiveUp)
-            | (Stage::Over, MergeStep::Unlink) => drop(merges.remove(index)),
-            _ => {}
-        }
-        MergeReply::Done
-    }
-
-    fn receive_item(&mut self, context: &mut Context<'_>, from: &UserId, item: MergeItem, responses: &[Response]) {
+/// Restores the items that the target has not received, so that erasing the source ends them properly.
+fn restore_untransferred(user: &mut User, taken: usize) {
+    let Some(merged) = user.profile.as_mut().and_then(|profile| profile.merged.take()) else { return };
+    for item in merged.moving.into_iter().flatten().skip(taken) {
         match item {
-            MergeItem::Settled(record) => self.receive_record(context, record),
-            MergeItem::Delivery(mut delivery) => {
-                if delivery.has_old_request(context.settings.version) {
-                    self.convert_stored_request(context, &mut delivery);
-                }
-                self.receive_response(context, from, &mut delivery, responses);
-                self.receive_delivery(context, delivery);
+            MergeItem::Delivery(delivery) => user.buffer.insert(delivery),
+            MergeItem::Spread(spread) => user.spreads.push(spread),
+            MergeItem::Listing(listing) => user.profile.get_or_insert_default().listed.push(listing),
+            MergeItem::Merge(merge) => user.profile.get_or_insert_default().merges.push(merge),
+            MergeItem::Participation { participation, .. } => {
+                user.participations.update(participation.campaign_number, |own| *own = participation)
             }
-            MergeItem::Participation { participation, window } => self.receive_participation(context, participation, window),
-            MergeItem::Unfinished { campaign_number, unfinished } => self.receive_unfinished(context, campaign_number, unfinished),
-            MergeItem::Spread(spread) => self.receive_spread(context, spread),
-            MergeItem::Listing(listing) => self.receive_listing(context, listing),
-            MergeItem::Shown(shown) => self.profile.get_or_insert_default().add_shown(shown),
-            MergeItem::Targeting(targeting) => {
-                self.ensure_targeting().absorb(*targeting, context.settings.version);
-                self.pass_triggers(context);
-                self.ensure_targeting().pass_time(context.at);
+            MergeItem::Settled(_) | MergeItem::Shown(_) | MergeItem::Key(_) | MergeItem::Targeting(_) | MergeItem::Unfinished { .. } => {}
+        }
+    }
+}
+
+fn receive_part(user: &mut User, context: &mut Context<'_>, from: &UserId, part: &Part, responses: &[Response]) -> MergeReply {
+    let stage = user.open_merges().find(|(known, _)| *known == from).map(|(_, stage)| stage);
+    let Some(Stage::Taking(taken)) = stage else { return MergeReply::Unknown };
+    if part.taken != taken {
+        return MergeReply::Taken(taken);
+    }
+    part.items.iter().for_each(|item| receive_item(user, context, from, item.clone(), responses));
+    combine::restrict_to_requests(user, context);
+    // The new items may change which campaigns the user should receive.
+    user.evaluated_change.invalidate();
+    let taken = taken + part.items.len() as u32;
+    let merges = user.profile.iter_mut().flat_map(|profile| &mut profile.merges);
+    merges.filter(|merge| merge.from == *from).for_each(|merge| merge.stage = Stage::Taking(taken));
+    MergeReply::Taken(taken)
+}
+
+fn end_merge(user: &mut User, context: &mut Context<'_>, from: &UserId, step: &MergeStep) -> MergeReply {
+    if *step == MergeStep::Unlink {
+        campaigns::forget_merged_id(&mut user.participations, from);
+    }
+    // Only now is it certain which open deliveries stay.
+    let answered = user.buffer.iter().filter(|own| own.data().is_some()).map(|own| (own.content.campaign(), own.window));
+    for (campaign, window) in Vec::from_iter(answered) {
+        unfinished::count_once(user, context, campaign, window);
+    }
+    let merges = &mut user.profile.get_or_insert_default().merges;
+    let Some(index) = merges.iter().position(|merge| merge.from == *from) else { return MergeReply::Unknown };
+    match (merges[index].stage, step) {
+        (Stage::Taking(_), MergeStep::End) => merges[index].stage = Stage::Over,
+        (Stage::Taking(_), MergeStep::EndAndKeep) => (merges[index].stage, merges[index].at) = (Stage::Over, NEVER),
+        (Stage::Forgotten(_), MergeStep::End | MergeStep::EndAndKeep)
+        | (Stage::Taking(0), MergeStep::GiveUp)
+        | (Stage::Over, MergeStep::Unlink) => drop(merges.remove(index)),
+        _ => {}
+    }
+    MergeReply::Done
+}
+
+fn receive_item(user: &mut User, context: &mut Context<'_>, from: &UserId, item: MergeItem, responses: &[Response]) {
+    match item {
+        MergeItem::Settled(record) => combine::receive_record(user, context, record),
+        MergeItem::Delivery(mut delivery) => {
+            if delivery.has_old_request(context.settings.version) {
+                lapse::convert_stored_request(user, context, &mut delivery);
             }
-            MergeItem::Key(key) => self.profile.get_or_insert_default().key_aliases.push(key),
-            MergeItem::Merge(merge) => {
-                let merges = &mut self.profile.get_or_insert_default().merges;
-                if merge.from != *context.user && merges.iter().all(|known| known.from != merge.from) {
-                    merges.push(merge);
-                }
+            campaigns::receive_response(user, context, from, &mut delivery, responses);
+            combine::receive_delivery(user, context, delivery);
+        }
+        MergeItem::Participation { participation, window } => campaigns::receive_participation(user, context, participation, window),
+        MergeItem::Unfinished { campaign_number, unfinished } => campaigns::receive_unfinished(user, context, campaign_number, unfinished),
+        MergeItem::Spread(spread) => spread::receive_spread(user, context, spread),
+        MergeItem::Listing(listing) => deliveries::receive_listing(user, context, listing),
+        MergeItem::Shown(shown) => user.profile.get_or_insert_default().add_shown(shown),
+        MergeItem::Targeting(targeting) => {
+            user.ensure_targeting().absorb(*targeting, context.settings.version);
+            triggers::pass_time(user, context);
+            user.ensure_targeting().pass_time(context.at);
+        }
+        MergeItem::Key(key) => user.profile.get_or_insert_default().key_aliases.push(key),
+        MergeItem::Merge(merge) => {
+            let merges = &mut user.profile.get_or_insert_default().merges;
+            if merge.from != *context.user && merges.iter().all(|known| known.from != merge.from) {
+                merges.push(merge);
             }
         }
     }

@@ -6,19 +6,20 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::views;
 use crate::ledger::campaign::registry::{Presence, StoredCampaign};
 use crate::ledger::campaign::{Audience, Campaign, CampaignEnd, CampaignState};
 use crate::ledger::capacity::Capacity;
 use crate::ledger::features::selection::{Criteria, Exclusion, Subject};
 use crate::ledger::features::triggers::Stage;
+use crate::ledger::features::{cap, deliveries, experiments};
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::view::Waits;
 use crate::ledger::targeting::number::Number;
-use crate::ledger::user::state::User;
-use crate::ledger::user::state::delivery::Delivery;
+use crate::ledger::user::{Delivery, User};
 
 /// The main reason why a campaign is or is not shown to a user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -115,7 +116,7 @@ impl Inquiry<'_> {
             let device = || self.no_matching_device(campaign).filter(|_| delivery.holders().is_empty());
             return finding.or_else(device).unwrap_or_else(|| self.open(delivery));
         }
-        if self.user.is_in_control(campaign) {
+        if experiments::is_in_control(&self.user.participations, campaign) {
             return (Cause::Control, "the user is in the control group, which is offered nothing".into());
         }
         let finding = self.settled(campaign).or_else(storage).or_else(|| self.excluded(campaign));
@@ -164,7 +165,7 @@ impl Inquiry<'_> {
     fn open(&self, delivery: &Delivery) -> Finding {
         let (user, at) = (self.user, self.subject.at);
         let holder = delivery.holders().iter().find(|holder| holder.deferral.is_none());
-        match (user.waits(&self.ledger.campaigns, delivery, at, self.ledger.settings.version), holder) {
+        match (views::waits(user, &self.ledger.campaigns, delivery, at, self.ledger.settings.version), holder) {
             (Some(Waits::Cap(Some(until))), _) => {
                 let detail = format!("the user has reached the global cap; it can be shown in {}", self.until(until));
                 (Cause::Cap, (detail + &self.cap_holders(delivery)).into())
@@ -201,7 +202,7 @@ impl Inquiry<'_> {
 
     /// Names the offers that count towards the cap, as the end of a sentence.
     fn cap_holders(&self, waiting: &Delivery) -> String {
-        let pending = self.user.pending_offers(&self.ledger.campaigns, waiting, self.ledger.settings.version);
+        let pending = cap::pending_offers(self.user, &self.ledger.campaigns, waiting, self.ledger.settings.version);
         let describe = |offer: &Delivery| {
             let device =
                 offer.holders().iter().find(|holder| holder.deferral.is_none()).map(|holder| &holder.device).or(offer.former().first())?;
@@ -214,7 +215,7 @@ impl Inquiry<'_> {
         let campaigns = &self.ledger.campaigns;
         let at = self.subject.at;
         let version = self.ledger.settings.version;
-        if self.user.may_receive(campaigns, at, version, campaign.id()) {
+        if deliveries::may_receive(self.user, campaigns, at, version, campaign.id()) {
             return None;
         }
         let Some(record) = self.user.settled.of(campaign.id()).max_by_key(|record| (!record.is_superseded(), record.times.settled_at))

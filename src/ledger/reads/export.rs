@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::views;
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::features::participation::Participation;
 use crate::ledger::ledger::Ledger;
@@ -16,7 +17,7 @@ use crate::ledger::outcomes::log::OutcomeLog;
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::targeting::attributes::{Attributes, Scalar, Value};
 use crate::ledger::targeting::tags::Tags;
-use crate::ledger::user::state::User;
+use crate::ledger::user::User;
 
 /// Maximum number of outcomes in one page. Each has up to 4 KiB of data.
 const OUTCOMES_MAX: usize = 256;
@@ -118,40 +119,32 @@ impl Ledger {
     /// Returns a user's state, or `None` if the user is not in the ledger.
     #[must_use]
     pub fn user_state(&self, user: &UserId) -> Option<UserState> {
-        self.user_with_campaign_changes(user).as_deref().map(|user| user.export(&self.campaigns, self.now, self.settings.version))
+        self.user_with_campaign_changes(user).as_deref().map(|user| user_state(user, &self.campaigns, self.now, self.settings.version))
     }
 }
 
-impl User {
-    fn export(&self, campaigns: &Campaigns, at: LedgerTime, version: Version) -> UserState {
-        let profile = self.profile.as_deref().cloned().unwrap_or_default();
-        let contents =
-            self.buffer.iter().filter(|delivery| delivery.device().is_none() && !delivery.is_test).map(|delivery| &delivery.content);
-        let contents = contents.chain(self.spreads.iter().map(|spread| &spread.content));
-        UserState {
-            merged_into: self.merged_into().cloned(),
-            merged_ids: profile.merges.iter().map(|merge| merge.from.clone()).collect(),
-            tags: profile.tags.as_ref().map(Tags::to_json),
-            signed_out_before: profile.signed_out.map(|signed_out| signed_out.before),
-            listed_in: profile.listed.iter().map(|listing| listing.id.clone()).collect(),
-            shown: profile.groups.iter().flat_map(|group| group.entries()).collect(),
-            devices: self.view().devices,
-            deliveries: self.all_delivery_views(campaigns, at, version),
-            campaigns: self.participations.iter().filter_map(|own| CampaignExport::of(own, campaigns)).collect(),
-            conversions: self
-                .participations
-                .iter()
-                .filter_map(|own| Some((campaigns.by_number(own.campaign_number)?.id().clone(), own.assignment?.conversion?.at?)))
-                .collect(),
-            showings: self.targeting().and_then(|targeting| Some(targeting.showings.as_ref()?.times.clone())).unwrap_or_default(),
-            payloads: contents.filter(|content| content.campaign().is_none()).map(|content| (content.id(), content.payload())).collect(),
-            attributes: self.targeting().map(|targeting| targeting.attributes.clone()).unwrap_or_default(),
-            triggers: self
-                .targeting()
-                .iter()
-                .flat_map(|it| &it.progress)
-                .map(|progress| (progress.campaign.clone(), progress.count))
-                .collect(),
-        }
+fn user_state(user: &User, campaigns: &Campaigns, at: LedgerTime, version: Version) -> UserState {
+    let profile = user.profile.as_deref().cloned().unwrap_or_default();
+    let contents = user.buffer.iter().filter(|delivery| delivery.device().is_none() && !delivery.is_test).map(|delivery| &delivery.content);
+    let contents = contents.chain(user.spreads.iter().map(|spread| &spread.content));
+    UserState {
+        merged_into: user.merged_into().cloned(),
+        merged_ids: profile.merges.iter().map(|merge| merge.from.clone()).collect(),
+        tags: profile.tags.as_ref().map(Tags::to_json),
+        signed_out_before: profile.signed_out.map(|signed_out| signed_out.before),
+        listed_in: profile.listed.iter().map(|listing| listing.id.clone()).collect(),
+        shown: profile.groups.iter().flat_map(|group| group.entries()).collect(),
+        devices: views::user_view(user).devices,
+        deliveries: views::all_delivery_views(user, campaigns, at, version),
+        campaigns: user.participations.iter().filter_map(|own| CampaignExport::of(own, campaigns)).collect(),
+        conversions: user
+            .participations
+            .iter()
+            .filter_map(|own| Some((campaigns.by_number(own.campaign_number)?.id().clone(), own.assignment?.conversion?.at?)))
+            .collect(),
+        showings: user.targeting().and_then(|targeting| Some(targeting.showings.as_ref()?.times.clone())).unwrap_or_default(),
+        payloads: contents.filter(|content| content.campaign().is_none()).map(|content| (content.id(), content.payload())).collect(),
+        attributes: user.targeting().map(|targeting| targeting.attributes.clone()).unwrap_or_default(),
+        triggers: user.targeting().iter().flat_map(|it| &it.progress).map(|progress| (progress.campaign.clone(), progress.count)).collect(),
     }
 }

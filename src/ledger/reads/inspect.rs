@@ -3,7 +3,9 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use super::views;
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
+use crate::ledger::features::deliveries;
 use crate::ledger::ledger::{Ledger, UserTotals};
 use crate::ledger::merge::{MERGES_MAX, Stage};
 use crate::ledger::model::command::Command;
@@ -16,7 +18,7 @@ use crate::ledger::model::view::{Counts, DeliveryView, FeedState, MergeView, Use
 use crate::ledger::outcomes::log::OutcomeLog;
 use crate::ledger::outcomes::outcome::OutcomeKind;
 use crate::ledger::storage::snapshot::View;
-use crate::ledger::user::state::User;
+use crate::ledger::user::User;
 
 impl Ledger {
     pub(crate) fn known(&self, id: &UserId) -> Option<Cow<'_, User>> {
@@ -83,17 +85,17 @@ impl Ledger {
     /// Returns the user's status, or `None` if the user is unknown or erased.
     #[must_use]
     pub fn user(&self, user: &UserId) -> Option<UserView> {
-        self.user_with_campaign_changes(user).as_deref().filter(|user| !user.is_forgotten()).map(User::view)
+        self.user_with_campaign_changes(user).as_deref().filter(|user| !user.is_forgotten()).map(views::user_view)
     }
 
     /// Returns the user with pending campaign changes applied, so that reads do not depend on the sweep's progress.
     pub(super) fn user_with_campaign_changes(&self, id: &UserId) -> Option<Cow<'_, User>> {
         let user = self.known(id)?;
-        if !user.has_outdated_deliveries(&self.campaigns, self.settings.window_length) {
+        if !deliveries::has_outdated_deliveries(&user.buffer, &self.campaigns, self.settings.window_length) {
             return Some(user);
         }
         let mut user = user.into_owned();
-        self.scratch_ledger(id).with_context(id, &mut Vec::new(), |context| user.apply_campaign_changes(context));
+        self.scratch_ledger(id).with_context(id, &mut Vec::new(), |context| deliveries::apply_campaign_changes(&mut user, context));
         Some(Cow::Owned(user))
     }
 
@@ -137,7 +139,7 @@ impl Ledger {
     #[must_use]
     pub fn deliveries_at(&self, at: LedgerTime, user: &UserId, (after, limit): (u64, usize)) -> Vec<DeliveryView> {
         let Some(user) = self.user_with_campaign_changes(user) else { return Vec::new() };
-        let mut views = self.decodable(user.delivery_views(&self.campaigns, at.max(self.now), self.settings.version));
+        let mut views = self.decodable(views::delivery_views(&user, &self.campaigns, at.max(self.now), self.settings.version));
         views.retain(|view| view.sequence > after);
         if let Some(last) = limit.checked_sub(1).and_then(|last| views.get(last)).map(|view| view.sequence) {
             views.retain(|view| view.sequence <= last);
@@ -149,8 +151,13 @@ impl Ledger {
     /// timeline can be slow, so it is left to the caller.
     #[must_use]
     pub fn engagement_parts(&self, user: &UserId, id: &EngagementId) -> Option<(Vec<DeliveryView>, OutcomeLog)> {
-        let deliveries =
-            self.decodable(self.user_with_campaign_changes(user)?.engagement_views(&self.campaigns, id, self.now, self.settings.version));
+        let deliveries = self.decodable(views::engagement_views(
+            &*self.user_with_campaign_changes(user)?,
+            &self.campaigns,
+            id,
+            self.now,
+            self.settings.version,
+        ));
         if deliveries.is_empty() { None } else { Some((deliveries, self.outcomes.clone())) }
     }
 

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::sample::Population;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::targeting::attributes::Scalar;
-use crate::ledger::user::state::User;
+use crate::ledger::user::User;
 use crate::ledger::user::state::profile::Profile;
 use crate::ledger::user::state::settled::is_done;
 
@@ -43,15 +43,13 @@ pub(crate) fn normalize_address(address: &str) -> String {
     address.trim().to_lowercase()
 }
 
-impl User {
-    /// Anything can be added to a campaign's list, such as an address instead of an ID, so a listing proves nothing.
-    fn exists_outside_lists(&self) -> bool {
-        let Some(profile) = self.profile.as_deref().filter(|profile| !profile.listed.is_empty()) else { return !self.is_forgotten() };
-        let has_connected = !self.devices.is_empty()
-            || self.buffer.iter().any(|delivery| delivery.is_seen())
-            || self.settled.iter().any(|record| is_done(record.state));
-        has_connected || !Profile { listed: Vec::new(), ..profile.clone() }.is_empty()
-    }
+/// Anything can be added to a campaign's list, such as an address instead of an ID, so a listing proves nothing.
+fn exists_outside_lists(user: &User) -> bool {
+    let Some(profile) = user.profile.as_deref().filter(|profile| !profile.listed.is_empty()) else { return !user.is_forgotten() };
+    let has_connected = !user.devices.is_empty()
+        || user.buffer.iter().any(|delivery| delivery.is_seen())
+        || user.settled.iter().any(|record| is_done(record.state));
+    has_connected || !Profile { listed: Vec::new(), ..profile.clone() }.is_empty()
 }
 
 impl Population {
@@ -60,7 +58,7 @@ impl Population {
     pub fn look_up(&self, query: &LookupQuery) -> LookupPage {
         match query {
             LookupQuery::Ids(ids) => {
-                let is_known = |id: &&UserId| self.users.get(id).is_some_and(|stored| stored.user(self.carry).exists_outside_lists());
+                let is_known = |id: &&UserId| self.users.get(id).is_some_and(|stored| exists_outside_lists(&stored.user(self.carry)));
                 let users = ids.iter().filter(is_known).map(|id| (id.to_string(), vec![id.clone()])).collect();
                 LookupPage { users, ..LookupPage::default() }
             }

@@ -19,7 +19,7 @@ use crate::ledger::campaign::registry::CatalogScope;
 use crate::ledger::campaign::revisions::{HistoryQuery, HistoryReply};
 use crate::ledger::campaign::team::TeamSettings;
 use crate::ledger::capacity::Capacity;
-use crate::ledger::features::picker::PickerView;
+use crate::ledger::features::picker::{self, PickerView};
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::command::Command;
 use crate::ledger::model::ids::{EngagementId, UserId};
@@ -214,7 +214,7 @@ impl Ledger {
                 TargetingReply::Attributes(attributes.unwrap_or_default())
             }
             TargetingQuery::Explain(user) => TargetingReply::Explanations(self.explain(user, at)),
-            TargetingQuery::Picker(user) => TargetingReply::Picker(self.known(user).and_then(|user| user.picker())),
+            TargetingQuery::Picker(user) => TargetingReply::Picker(self.known(user).and_then(|user| picker::view(&user))),
             TargetingQuery::Experiment(number) => TargetingReply::Experiment(self.campaigns.arm_counts(*number, at)),
             TargetingQuery::Definitions { scope, after } => TargetingReply::Definitions(self.campaign_definitions(*scope, after.as_ref())),
             TargetingQuery::Copies(scope) => TargetingReply::Copies(self.campaign_copies(*scope)),

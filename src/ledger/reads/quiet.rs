@@ -4,6 +4,7 @@
 
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::features::selection::Subject;
+use crate::ledger::features::{cap, deliveries};
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::command::{Attach, Command, Greeting};
 use crate::ledger::model::ids::UserId;
@@ -11,8 +12,7 @@ use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::model::window::Window;
 use crate::ledger::storage::sign_outs::Revoked;
-use crate::ledger::user::state::User;
-use crate::ledger::user::state::delivery::Delivery;
+use crate::ledger::user::{Delivery, User};
 
 impl Ledger {
     /// Returns the user's session window if `command` is an attach, detach or visibility change that would succeed at
@@ -21,7 +21,7 @@ impl Ledger {
     pub fn quiet_window(&self, command: &Command, at: LedgerTime) -> Option<Window> {
         let id = command.user().filter(|_| self.settings.version.welcomes_early() && !command.is_from_link())?;
         let user = self.users.hot(id)?;
-        let is_idle = user.has_nothing_to_show(&self.campaigns, at, self.settings.version)
+        let is_idle = has_nothing_to_show(user, &self.campaigns, at, self.settings.version)
             && user.spreads.is_empty()
             && user.due.is_none_or(|due| due > at)
             && user.merged_into().is_none()
@@ -44,7 +44,7 @@ impl Ledger {
     fn has_campaign_for(&self, id: &UserId, user: &User, attach: &Attach, at: LedgerTime) -> bool {
         let subject = Subject::connecting(id, user, attach, &self.campaigns, at, self.settings.version);
         let campaigns = self.campaigns.for_user(&subject);
-        let is_new = |id| user.may_receive(&self.campaigns, at, self.settings.version, id);
+        let is_new = |id| deliveries::may_receive(user, &self.campaigns, at, self.settings.version, id);
         campaigns.iter().any(|id| is_new(id) && self.campaigns.device_filter(id, at, self.settings.version).accepts(&attach.context))
     }
 }
@@ -70,14 +70,12 @@ fn is_plain(user: &User, attach: &Attach, at: LedgerTime) -> bool {
         && !user.is_signed_out(attach.issued_at)
 }
 
-impl User {
-    /// Returns whether every delivery waits for its time, the cap or a request, and no device has one.
-    pub fn has_nothing_to_show(&self, campaigns: &Campaigns, at: LedgerTime, version: Version) -> bool {
-        let waits = |delivery: &Delivery| {
-            delivery.is_waiting(at) || delivery.waits_for_request() || self.cap_wait(campaigns, delivery, at, version).is_some()
-        };
-        self.buffer.iter().all(|delivery| delivery.holders().is_empty() && waits(delivery))
-    }
+/// Returns whether every delivery waits for its time, the cap or a request, and no device has one.
+pub(crate) fn has_nothing_to_show(user: &User, campaigns: &Campaigns, at: LedgerTime, version: Version) -> bool {
+    let waits = |delivery: &Delivery| {
+        delivery.is_waiting(at) || delivery.waits_for_request() || cap::wait(user, campaigns, delivery, at, version).is_some()
+    };
+    user.buffer.iter().all(|delivery| delivery.holders().is_empty() && waits(delivery))
 }
 
 // Names of released versions. They picked the commands that could wait, and `false` was always a safe answer.

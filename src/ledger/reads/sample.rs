@@ -11,13 +11,14 @@ use serde::{Deserialize, Serialize};
 use super::usage::AttributeUsage;
 use crate::ledger::campaign::Audience;
 use crate::ledger::campaign::registry::{Campaigns, Presence};
+use crate::ledger::features::cap;
 use crate::ledger::features::selection::{Criteria, Subject};
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 use crate::ledger::storage::store::Store;
-use crate::ledger::user::state::User;
+use crate::ledger::user::User;
 
 /// Maximum number of connected users that an estimate examines.
 const SAMPLED_MAX: usize = 256;
@@ -105,7 +106,7 @@ impl Ledger {
         let is_held = |user: &User| {
             user.buffer
                 .of(campaign)
-                .any(|delivery| delivery.needs_turn() && user.cap_wait(&self.campaigns, delivery, at, self.settings.version).is_some())
+                .any(|delivery| delivery.needs_turn() && cap::wait(user, &self.campaigns, delivery, at, self.settings.version).is_some())
         };
         let sampled = self.connected.iter().take(SAMPLED_MAX).filter_map(|(_, id)| self.users.hot(id));
         let held_count = sampled.filter(|user| is_held(user)).count();

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use crate::ledger::targeting::attributes::Attributes;
-use crate::ledger::user::state::User;
+use crate::ledger::user::User;
 
 /// Limits that keep the counts of one shard within a message between nodes.
 const NAMES_MAX: usize = 1_000;

@@ -1,6 +1,7 @@
 //! Builds the read-only views of a user.
 
 use crate::ledger::campaign::registry::Campaigns;
+use crate::ledger::features::cap;
 use crate::ledger::model::command::Visibility;
 use crate::ledger::model::content::Content;
 use crate::ledger::model::engagement::Scope;
@@ -9,83 +10,82 @@ use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::model::view::{DeliveryView, DeviceView, OpenView, UserView, Waits};
 use crate::ledger::user::groups::GroupWait;
-use crate::ledger::user::state::User;
-use crate::ledger::user::state::delivery::Delivery;
-use crate::ledger::user::state::settled::Settled;
-use crate::ledger::user::state::spread::Spread;
+use crate::ledger::user::{Delivery, Settled, Spread, User};
 
-impl User {
-    pub fn view(&self) -> UserView {
-        let devices = self.devices.iter().filter(|device| !device.is_link).map(|device| DeviceView {
-            device: device.id.clone(),
-            connection: device.connection,
-            visible: device.visibility == Visibility::Visible,
-            connected_at: device.connected_at,
-            lease_until: device.lease_until,
-        });
-        UserView {
-            window: self.window,
-            devices: devices.collect(),
-            buffered_count: self.buffered_count(),
-            buffered_bytes: self.buffered_bytes(),
-        }
-    }
-
-    /// Returns the deliveries in open windows, in publish order.
-    pub fn delivery_views(&self, campaigns: &Campaigns, at: LedgerTime, version: Version) -> Vec<DeliveryView> {
-        self.views(campaigns, at, version, |record| record.times.is_in_open_window(at), |_| true)
-    }
-
-    /// Returns all stored deliveries, in publish order.
-    pub fn all_delivery_views(&self, campaigns: &Campaigns, at: LedgerTime, version: Version) -> Vec<DeliveryView> {
-        self.views(campaigns, at, version, |_| true, |_| true)
-    }
-
-    /// Returns all stored deliveries of one engagement ID, in publish order.
-    pub fn engagement_views(&self, campaigns: &Campaigns, id: &EngagementId, at: LedgerTime, version: Version) -> Vec<DeliveryView> {
-        self.views(campaigns, at, version, |record| record.id == *id, |content| content.is_of(id))
-    }
-
-    fn views(
-        &self,
-        campaigns: &Campaigns,
-        at: LedgerTime,
-        version: Version,
-        of_settled: impl Fn(&Settled) -> bool,
-        of_open: impl Fn(&Content) -> bool,
-    ) -> Vec<DeliveryView> {
-        let settled = self.settled.iter().filter(|record| of_settled(record)).map(|record| settled_view(record, campaigns));
-        let open = self.buffer.iter().filter(|delivery| !delivery.is_test && of_open(&delivery.content));
-        let open = open.map(|delivery| DeliveryView {
-            waits: self.waits(campaigns, delivery, at, version),
-            variant: campaigns.variant_id(&delivery.id(), delivery.arm),
-            ..open_view(delivery, at)
-        });
-        // A spread is listed itself until a device gets a delivery of it.
-        let spreads =
-            self.spreads.iter().filter(|spread| !spread.has_deliveries && of_open(&spread.content)).map(|spread| spread_view(spread, at));
-        let mut views: Vec<DeliveryView> = settled.chain(open).chain(spreads).collect();
-        views.sort_by(|one, other| (one.sequence, &one.device).cmp(&(other.sequence, &other.device)));
-        views
+pub(crate) fn user_view(user: &User) -> UserView {
+    let devices = user.devices.iter().filter(|device| !device.is_link).map(|device| DeviceView {
+        device: device.id.clone(),
+        connection: device.connection,
+        visible: device.visibility == Visibility::Visible,
+        connected_at: device.connected_at,
+        lease_until: device.lease_until,
+    });
+    UserView {
+        window: user.window,
+        devices: devices.collect(),
+        buffered_count: user.buffered_count(),
+        buffered_bytes: user.buffered_bytes(),
     }
 }
 
-impl User {
-    /// Returns why a delivery is held back.
-    pub fn waits(&self, campaigns: &Campaigns, delivery: &Delivery, at: LedgerTime, version: Version) -> Option<Waits> {
-        if !delivery.needs_turn() {
-            return (!delivery.may_be_on_screen()).then_some(Waits::App);
-        }
-        let until = delivery.waits_until;
-        if delivery.is_waiting(at) {
-            return Some(if delivery.offers == 0 { Waits::NotBefore(until) } else { Waits::Snooze(until) });
-        }
-        let cap = self.cap_wait(campaigns, delivery, at, version).map(|wait| Waits::Cap(wait.until));
-        cap.or(self.group_wait(delivery, at).map(|wait| match wait {
-            GroupWait::OnScreen => Waits::Group,
-            GroupWait::Spacing(until) => Waits::Spacing(until),
-        }))
+/// Returns the deliveries in open windows, in publish order.
+pub(crate) fn delivery_views(user: &User, campaigns: &Campaigns, at: LedgerTime, version: Version) -> Vec<DeliveryView> {
+    views(user, campaigns, at, version, |record| record.times.is_in_open_window(at), |_| true)
+}
+
+/// Returns all stored deliveries, in publish order.
+pub(crate) fn all_delivery_views(user: &User, campaigns: &Campaigns, at: LedgerTime, version: Version) -> Vec<DeliveryView> {
+    views(user, campaigns, at, version, |_| true, |_| true)
+}
+
+/// Returns all stored deliveries of one engagement ID, in publish order.
+pub(crate) fn engagement_views(
+    user: &User,
+    campaigns: &Campaigns,
+    id: &EngagementId,
+    at: LedgerTime,
+    version: Version,
+) -> Vec<DeliveryView> {
+    views(user, campaigns, at, version, |record| record.id == *id, |content| content.is_of(id))
+}
+
+fn views(
+    user: &User,
+    campaigns: &Campaigns,
+    at: LedgerTime,
+    version: Version,
+    of_settled: impl Fn(&Settled) -> bool,
+    of_open: impl Fn(&Content) -> bool,
+) -> Vec<DeliveryView> {
+    let settled = user.settled.iter().filter(|record| of_settled(record)).map(|record| settled_view(record, campaigns));
+    let open = user.buffer.iter().filter(|delivery| !delivery.is_test && of_open(&delivery.content));
+    let open = open.map(|delivery| DeliveryView {
+        waits: waits(user, campaigns, delivery, at, version),
+        variant: campaigns.variant_id(&delivery.id(), delivery.arm),
+        ..open_view(delivery, at)
+    });
+    // A spread is listed itself until a device gets a delivery of it.
+    let spreads =
+        user.spreads.iter().filter(|spread| !spread.has_deliveries && of_open(&spread.content)).map(|spread| spread_view(spread, at));
+    let mut views: Vec<DeliveryView> = settled.chain(open).chain(spreads).collect();
+    views.sort_by(|one, other| (one.sequence, &one.device).cmp(&(other.sequence, &other.device)));
+    views
+}
+
+/// Returns why a delivery is held back.
+pub(crate) fn waits(user: &User, campaigns: &Campaigns, delivery: &Delivery, at: LedgerTime, version: Version) -> Option<Waits> {
+    if !delivery.needs_turn() {
+        return (!delivery.may_be_on_screen()).then_some(Waits::App);
     }
+    let until = delivery.waits_until;
+    if delivery.is_waiting(at) {
+        return Some(if delivery.offers == 0 { Waits::NotBefore(until) } else { Waits::Snooze(until) });
+    }
+    let cap = cap::wait(user, campaigns, delivery, at, version).map(|wait| Waits::Cap(wait.until));
+    cap.or(user.group_wait(delivery, at).map(|wait| match wait {
+        GroupWait::OnScreen => Waits::Group,
+        GroupWait::Spacing(until) => Waits::Spacing(until),
+    }))
 }
 
 fn settled_view(record: Settled, campaigns: &Campaigns) -> DeliveryView {

@@ -10,7 +10,7 @@ use super::snapshot::{DecodedUserExtension, UserExtension, append, encode};
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
-use crate::ledger::user::state::User;
+use crate::ledger::user::User;
 
 /// Limits on a chunk, which keep the time to load one user at a few microseconds.
 const COUNT_MAX: usize = 64;

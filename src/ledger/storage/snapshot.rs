@@ -34,7 +34,7 @@ use crate::ledger::outcomes::log::{OutcomeLog, OutcomeLogMeta};
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::outcomes::readers::Readers;
 use crate::ledger::outcomes::segment::Segment;
-use crate::ledger::user::state::User;
+use crate::ledger::user::User;
 use crate::ledger::user::state::evaluated_change::EvaluatedChange;
 use crate::ledger::user::state::profile::Profile;
 

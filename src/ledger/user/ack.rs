@@ -1,10 +1,8 @@
 //! Acks, dismissals and snoozes. They are matched by key, and the sending device need not be a holder.
 
 use super::answers::{count_correction, reported_data};
-use super::context::{Context, OutcomeSubject};
-use super::settle::Ending;
-use super::state::User;
-use super::state::delivery::Delivery;
+use super::{Context, Delivery, Ending, OutcomeSubject, User};
+use crate::ledger::features::{checklists, experiments, follow_up, recording, requests, unfinished, visitors};
 use crate::ledger::model::command::{Ack, By};
 use crate::ledger::model::effect::Action;
 use crate::ledger::model::reply::{AckReply, Confirm, State};
@@ -27,7 +25,7 @@ impl User {
         if checks_sign_out && by.issued_at > 0 && self.is_signed_out(by.issued_at) {
             return AckReply::SignedOut { id: key.id, window: key.window };
         }
-        if self.is_outside_link(context, device, &key) {
+        if requests::is_outside_link(self, context, device, &key) {
             return AckReply::Unknown { id: key.id, window: key.window };
         }
         let Some(index) = open else {
@@ -38,17 +36,17 @@ impl User {
         let Some(step) = u8::try_from(ack.step).ok().filter(|step| *step <= steps) else {
             return AckReply::OutOfRange { id: key.id, window: key.window, steps };
         };
-        if self.exceeds_visitor_limit(context, delivery, ack) {
+        if visitors::exceeds_limit(self, context, delivery, ack) {
             return match self.ack_resolved(context, by, &Ack { data: None, ..ack.clone() }) {
                 AckReply::Confirm(confirm) => AckReply::Confirm(Confirm { stored: Some(false), ..confirm }),
                 other => other,
             };
         }
-        if let Some(data) = ack.data.as_ref().and_then(|data| self.with_missing_ticks(context, delivery, Some(data))) {
+        if let Some(data) = ack.data.as_ref().and_then(|data| checklists::with_missing_ticks(self, context, delivery, Some(data))) {
             let reply = self.ack_resolved(context, by, &Ack { data: Some(data), ..ack.clone() });
             // The sender lacks some of the ticks too.
             if let Some(index) = self.buffer.find(&key, device) {
-                self.share_ticks(context, index);
+                checklists::share_ticks(self, context, index);
             }
             return reply;
         }
@@ -92,22 +90,22 @@ impl User {
         }
         let mut reply = confirm(context, delivery, state, ack);
         if has_data {
-            self.count_once(context, content.campaign(), reply.window);
+            unfinished::count_once(self, context, content.campaign(), reply.window);
         }
         // A snoozed delivery already counts as seen, and the group's spacing started then.
         if !was_seen {
             self.record_shown(context, index, device);
-            self.count_shown(context, content.campaign(), self.buffer.get(index).arm);
+            experiments::count_shown(&mut self.participations, context, content.campaign(), self.buffer.get(index).arm);
         }
         if state != state_before && content.campaign().is_some() {
-            self.reevaluate_follow_ups(context.campaigns, &ack.id);
+            follow_up::reevaluate(self, context.campaigns, &ack.id);
         }
         if state.is_settled() {
             reply.yours = true;
             self.settle(context, index, Ending { has_new_data: has_data && is_different, ..Ending::by_user(state, by) });
         } else if step > step_before || has_data {
             if is_changed {
-                self.record_progress(context, self.buffer.get(index), Cause::User);
+                recording::record_progress(self, context, self.buffer.get(index), Cause::User);
             }
             self.send_progress(context, index, Some(by));
         }

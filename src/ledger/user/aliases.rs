@@ -2,9 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::context::Context;
-use super::state::User;
-use super::state::settled::{Settled, is_final};
+use super::state::settled::is_final;
+use super::{Context, Settled, User};
 use crate::ledger::model::command::Key;
 use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
 use crate::ledger::model::time::LedgerTime;

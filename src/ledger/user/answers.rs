@@ -5,11 +5,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::context::{Context, OutcomeSubject};
-use super::state::User;
-use super::state::delivery::Delivery;
-use super::state::settled::{CampaignDelivery, Settled};
+use super::state::settled::CampaignDelivery;
+use super::{Context, Delivery, OutcomeSubject, Settled, User};
 use crate::ledger::campaign::registry::Campaigns;
+use crate::ledger::features::{checklists, experiments, follow_up, recording, test_delivery, unfinished};
 use crate::ledger::model::command::Ack;
 use crate::ledger::model::engagement::{Payload, hash_of};
 use crate::ledger::model::ids::DeviceId;
@@ -105,6 +104,10 @@ impl Delivery {
             is_target_missing: self.is_target_missing,
         }
     }
+
+    pub(crate) fn has_answers(&self) -> bool {
+        self.step > 0 || self.data().is_some()
+    }
 }
 
 impl Settled {
@@ -164,7 +167,7 @@ impl User {
             context.responses.push(ResponseChange::Delete(key, Some(LedgerTime(0))));
             return record;
         }
-        self.keep_late_ticks(context, &record, data);
+        checklists::keep_late_ticks(self, context, &record, data);
         let is_enabled = context.settings.version.keeps_offline_answers() && !mutant!(LateAnswerDropped);
         let is_newer = step <= record.steps && Some(step) > record.data_step();
         if !is_enabled || !is_newer || !record.takes_late_answers(context.campaigns, context.settings.version) {
@@ -173,8 +176,8 @@ impl User {
         let sent_revision = record.data.map_or(0, |data| data.sent_revision);
         let newest_revision = context.campaigns.get(&record.id).map_or(0, |campaign| campaign.content_revision).max(sent_revision);
         let revision = answered_revision(ack, sent_revision, newest_revision);
-        let is_duplicate = self.count_late_answer(context, &record) || record.reason == Some(Reason::Merged);
-        self.record_late(context, &record, ack, revision, is_duplicate);
+        let is_duplicate = unfinished::count_late_answer(self, context, &record) || record.reason == Some(Reason::Merged);
+        recording::record_late(self, context, &record, ack, revision, is_duplicate);
         let subject = OutcomeSubject { revision, ..OutcomeSubject::engagement(record.id.clone(), Some(record.window)) };
         context.report(
             OutcomeKind::Late,
@@ -190,8 +193,8 @@ impl User {
             ..record
         };
         self.store_record(&record, context);
-        self.count_shown(context, campaign_delivery.map(|past| past.campaign_number), record.arm);
-        self.remember_answers(context, &record, Some(data), revision);
+        experiments::count_shown(&mut self.participations, context, campaign_delivery.map(|past| past.campaign_number), record.arm);
+        follow_up::remember_answers(self, context, &record, Some(data), revision);
         record
     }
 
@@ -199,7 +202,7 @@ impl User {
     pub(crate) fn ack_settled(&mut self, context: &mut Context<'_>, device: &DeviceId, ack: &Ack) -> AckReply {
         let key = ack.key();
         let record = self.settled.find(&key, device).map(|record| self.store_late_answer(context, record, device, ack));
-        match record.or_else(|| self.find_test(&key, device)) {
+        match record.or_else(|| test_delivery::find_record(self, &key, device)) {
             None => AckReply::Unknown { id: key.id, window: key.window },
             Some(record) if ack.step > u32::from(record.steps) => {
                 AckReply::OutOfRange { id: key.id, window: key.window, steps: record.steps }

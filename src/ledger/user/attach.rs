@@ -2,9 +2,8 @@
 //!
 //! `screen` reconciles what the device shows.
 
-use super::context::Context;
-use super::state::User;
-use super::state::device::Device;
+use super::{Context, Device, User};
+use crate::ledger::features::{targeting, visitors};
 use crate::ledger::model::command::{Attach, By, Greeting, Visibility};
 use crate::ledger::model::effect::{Action, CloseReason};
 use crate::ledger::model::ids::DeviceId;
@@ -29,8 +28,8 @@ impl User {
             return AttachReply::SignedOut;
         }
         if context.link_campaign(&attach.device).is_none() {
-            self.mark_identified();
-            self.set_visited_at(attach.is_visitor.then_some(context.at));
+            targeting::mark_identified(self);
+            visitors::set_visited_at(self, attach.is_visitor.then_some(context.at));
         }
         let mut acks = if mutant!(OffersBeforeAcks) { Vec::new() } else { self.apply_acks(context, attach) };
         let known = self.devices.get(&attach.device).map(|device| device.connection);

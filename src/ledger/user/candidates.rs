@@ -1,10 +1,8 @@
 //! Chooses the device for an offer: one that is targeted, has capacity and, for a single holder, is the active one.
 
-use super::context::Context;
 use super::device_filter::DeviceFilter;
-use super::state::User;
-use super::state::delivery::Delivery;
-use super::state::device::Device;
+use super::{Context, Delivery, Device, User};
+use crate::ledger::features::{cap, eligibility};
 use crate::ledger::model::ids::{ConnectionId, DeviceId};
 
 /// An attached device and its capacity for more offers.
@@ -61,9 +59,9 @@ impl User {
         let delivery = &delivery.for_device(&candidate.device);
         let may_start = self.is_off_other_screens(delivery)
             && context.campaigns.may_offer(&delivery.content, delivery.state)
-            && self.is_still_targeted(context, delivery)
+            && eligibility::is_still_targeted(self, context, delivery)
             && self.group_wait(delivery, context.at).is_none()
-            && self.cap_wait(context.campaigns, delivery, context.at, context.settings.version).is_none();
+            && cap::wait(self, context.campaigns, delivery, context.at, context.settings.version).is_none();
         may_start.then_some(found)
     }
 

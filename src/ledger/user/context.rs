@@ -1,6 +1,6 @@
 //! The shard-level inputs and outputs that a command needs while it changes one user.
 
-use super::state::delivery::Delivery;
+use super::Delivery;
 use crate::ledger::campaign::experiment::Arm;
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::model::content::RecentContents;

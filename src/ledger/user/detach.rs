@@ -1,7 +1,6 @@
 //! Closed and lost connections, leases, and visibility changes.
 
-use super::context::Context;
-use super::state::User;
+use super::{Context, User};
 use crate::ledger::model::command::{Departure, Visibility};
 use crate::ledger::model::ids::{ConnectionId, DeviceId};
 use crate::ledger::model::time::LedgerTime;

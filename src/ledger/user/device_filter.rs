@@ -1,9 +1,8 @@
 //! Selects the devices that may be offered an engagement, by its `show_on` and by the device that requested it.
 
-use super::context::Context;
-use super::state::delivery::Delivery;
-use super::state::device::{Device, Devices};
+use super::state::device::Devices;
 use super::state::request::{Request, Stage};
+use super::{Context, Delivery, Device};
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::model::content::Content;
 use crate::ledger::model::engagement::CHECKLIST_KIND;

@@ -1,9 +1,8 @@
 //! A dismissal settles a delivery, or snoozes it if the engagement has `snooze`.
 
 use super::ack::confirm;
-use super::context::Context;
-use super::settle::Ending;
-use super::state::User;
+use super::{Context, Ending, User};
+use crate::ledger::features::{experiments, recording, requests, unfinished};
 use crate::ledger::model::command::{Ack, By};
 use crate::ledger::model::effect::{Action, WithdrawReason};
 use crate::ledger::model::reply::{Confirm, State};
@@ -19,19 +18,19 @@ impl User {
         let is_changed = is_different || step > delivery.data_step();
         if delivery.accept_data(context, &by.device, ack, step) && is_changed {
             let (campaign, window) = (delivery.content.campaign(), delivery.window);
-            self.count_once(context, campaign, window);
+            unfinished::count_once(self, context, campaign, window);
             let cause = if is_different { Cause::User } else { context.closing_cause() };
-            self.record_progress(context, self.buffer.get(index), cause);
+            recording::record_progress(self, context, self.buffer.get(index), cause);
         }
         if !self.buffer.get(index).is_seen() {
             let content = self.buffer.get(index).content.clone();
             // A dismissal implies that the user saw the delivery.
             context.campaigns.count(&content, |totals| totals.shown += i64::from(context.settings.version.dismiss_counts_as_seen()));
             self.record_shown(context, index, &by.device);
-            self.count_shown(context, content.campaign(), self.buffer.get(index).arm);
+            experiments::count_shown(&mut self.participations, context, content.campaign(), self.buffer.get(index).arm);
         }
         let delivery = self.buffer.get(index);
-        match delivery.content.snooze().filter(|_| !self.is_requested_again(context, delivery)) {
+        match delivery.content.snooze().filter(|_| !requests::is_requested_again(&self.settled, context, delivery)) {
             None => {
                 let mut reply = confirm(context, delivery, State::Dismissed, ack);
                 reply.yours = true;

@@ -1,9 +1,8 @@
 //! Groups and spacing: a user sees one engagement of a group at a time, with an optional minimum interval.
 //! A requested delivery never waits for its group.
 
-use super::context::Context;
-use super::state::User;
-use super::state::delivery::Delivery;
+use super::{Context, Delivery, User};
+use crate::ledger::features::{cap, triggers};
 use crate::ledger::model::ids::DeviceId;
 use crate::ledger::model::time::LedgerTime;
 
@@ -49,9 +48,9 @@ impl User {
             // It can store the ticks of its offer now.
             self.evaluated_change.invalidate();
         }
-        self.finish_trigger(content.campaign());
+        triggers::finish(self, content.campaign());
         if !is_exempt {
-            self.count_towards_cap(context, &content);
+            cap::count_showing(self, context, &content);
         }
         let Some(group) = content.group() else { return };
         let (profile, id) = (self.profile.get_or_insert_default(), content.id());

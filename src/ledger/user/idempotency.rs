@@ -1,10 +1,7 @@
 //! The idempotency rule: which publish is a duplicate.
 
-use super::context::Context;
-use super::state::User;
-use super::state::delivery::Delivery;
-use super::state::settled::{REVISED, Settled};
-use super::state::spread::Spread;
+use super::state::settled::REVISED;
+use super::{Context, Delivery, Settled, Spread, User};
 use crate::ledger::model::content::Content;
 use crate::ledger::model::engagement::{Engagement, Scope};
 use crate::ledger::model::ids::WindowId;

@@ -1,10 +1,7 @@
 //! The limits on a user's replay buffer and records, and what happens to a delivery that exceeds them.
 
-use super::context::Context;
-use super::settle::Ending;
-use super::state::delivery::Delivery;
-use super::state::spread::Spread;
-use super::state::{DELIVERY_BYTES, User};
+use super::state::DELIVERY_BYTES;
+use super::{Context, Delivery, Ending, Spread, User};
 use crate::ledger::model::limits::{BufferLimits, FOREVER_MAX, Overflow, Settings};
 use crate::ledger::model::reply::{ExceededLimit, State};
 use crate::ledger::model::version::Version;

@@ -1,12 +1,9 @@
 //! Decides which device is offered which delivery: highest priority first, up to each device's `max_in_flight`.
 
 use super::candidates::Candidate;
-use super::context::{Context, OutcomeSubject};
 use super::device_filter::DeviceFilter;
-use super::settle::Ending;
-use super::state::User;
-use super::state::delivery::Delivery;
-use super::state::settled::Settled;
+use super::{Context, Delivery, Ending, OutcomeSubject, Settled, User};
+use crate::ledger::features::{checklists, deliveries, eligibility, experiments, follow_up, lapse, rounds};
 use crate::ledger::model::effect::{Action, WithdrawReason};
 use crate::ledger::model::ids::DeviceId;
 use crate::ledger::model::reply::State;
@@ -20,7 +17,7 @@ impl User {
     pub fn make_offers(&mut self, context: &mut Context<'_>) {
         while self.fill_once(context) {}
         if self.buffer.campaign_count() > 0 {
-            self.schedule_campaign_timers(context);
+            rounds::schedule_campaign_timers(self, context);
         }
     }
 
@@ -28,13 +25,13 @@ impl User {
     fn fill_once(&mut self, context: &mut Context<'_>) -> bool {
         if self.buffer.campaign_count() > 0 {
             if !self.evaluated_change.is_complete_at(context.campaigns.changes()) {
-                self.tick_checklists(context);
+                checklists::tick(self, context);
             }
-            self.update_requests(context);
+            lapse::update_requests(self, context);
         }
-        self.join_campaigns(context);
+        deliveries::join_campaigns(self, context);
         self.expand_spreads(context);
-        self.withdraw_ineligible(context);
+        eligibility::withdraw_ineligible(self, context);
         self.move_from_hidden(context);
         // Fast path: usually every open delivery already has its holder.
         if !self.buffer.iter().any(|delivery| delivery.may_be_offered() || delivery.awaits_grant()) {
@@ -56,13 +53,13 @@ impl User {
                 // The last permitted offer is still on screen, or a request may still get another.
                 Some(_) if has_reached_max_offers && (!delivery.holders().is_empty() || delivery.is_requested) => index += 1,
                 Some(_) if has_reached_max_offers => {
-                    is_history_changed |= self.reevaluate_follow_ups(context.campaigns, &delivery.id());
+                    is_history_changed |= follow_up::reevaluate(self, context.campaigns, &delivery.id());
                     self.settle(context, index, Ending::because(State::Expired, Reason::MaxOffers))
                 }
                 Some(candidate) => {
                     candidate.awaited_count -= usize::from(delivery.waiting_requester() == Some(&candidate.device));
                     let is_first = delivery.state == State::Queued && delivery.is_of_campaign();
-                    is_history_changed |= is_first && self.reevaluate_follow_ups(context.campaigns, &delivery.id());
+                    is_history_changed |= is_first && follow_up::reevaluate(self, context.campaigns, &delivery.id());
                     candidate.free_slots -= 1;
                     self.offer(context, index, candidate);
                 }
@@ -72,7 +69,7 @@ impl User {
     }
 
     fn offer(&mut self, context: &mut Context<'_>, index: usize, candidate: &Candidate) {
-        self.switch_to_winner(context, index);
+        experiments::switch_to_winner(self, context, index);
         let delivery = self.buffer.get_mut(index);
         let is_first = delivery.state == State::Queued;
         if is_first {
@@ -88,8 +85,9 @@ impl User {
 
     /// Builds the message for the offer with this number.
     pub fn offer_action(&self, context: &Context<'_>, delivery: &Delivery, device: &DeviceId, number: u32) -> Action {
-        let mut offer = delivery.for_device(device).offer_message(number, self.personal_values(context.campaigns, delivery), context);
-        offer.data = self.with_missing_ticks(context, delivery, delivery.data()).or(offer.data);
+        let mut offer =
+            delivery.for_device(device).offer_message(number, deliveries::personal_values(self, context.campaigns, delivery), context);
+        offer.data = checklists::with_missing_ticks(self, context, delivery, delivery.data()).or(offer.data);
         Action::Offer(Box::new(offer))
     }
 

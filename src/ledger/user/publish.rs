@@ -1,10 +1,8 @@
 //! Queues a publish.
 
-use super::context::{Context, OutcomeSubject};
 use super::idempotency::MatchedDelivery;
-use super::state::User;
-use super::state::delivery::{Delivery, buffered_bytes};
-use super::state::spread::Spread;
+use super::state::delivery::buffered_bytes;
+use super::{Context, Delivery, OutcomeSubject, Spread, User};
 use crate::ledger::model::content::Content;
 use crate::ledger::model::engagement::{Engagement, Scope};
 use crate::ledger::model::reply::{PublishReply, State};

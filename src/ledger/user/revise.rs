@@ -1,10 +1,10 @@
 //! Revisions: publishing an ID again with a higher revision replaces the content of its open deliveries.
 
-use super::context::Context;
 use super::idempotency::MatchedDelivery;
-use super::state::User;
-use super::state::delivery::{Delivery, buffered_bytes};
+use super::state::delivery::buffered_bytes;
+use super::{Context, Delivery, User};
 use crate::ledger::campaign::registry::Campaigns;
+use crate::ledger::features::deliveries;
 use crate::ledger::model::content::Content;
 use crate::ledger::model::effect::Action;
 use crate::ledger::model::engagement::Engagement;
@@ -70,7 +70,7 @@ impl User {
     /// Builds the update message for a delivery whose payload changed.
     pub(crate) fn update_of(&self, campaigns: &Campaigns, delivery: &Delivery) -> Action {
         let (id, window, payload, revision) = (delivery.id(), delivery.window, delivery.content.payload(), delivery.content.revision());
-        match self.personal_values(campaigns, delivery) {
+        match deliveries::personal_values(self, campaigns, delivery) {
             Some(values) => Action::PersonalUpdate { id, window, payload, revision, values: Box::new(values) },
             None => Action::Update { id, window, payload, revision },
         }

@@ -1,9 +1,7 @@
 //! Settles a delivery.
 
-use super::context::{Context, OutcomeSubject};
-use super::state::User;
-use super::state::delivery::Delivery;
-use super::state::settled::Settled;
+use super::{Context, Delivery, OutcomeSubject, Settled, User};
+use crate::ledger::features::{follow_up, recording, requests, rounds, test_delivery, unfinished};
 use crate::ledger::model::command::By;
 use crate::ledger::model::effect::{Action, WithdrawReason};
 use crate::ledger::model::reply::State;
@@ -16,11 +14,11 @@ impl User {
         self.report_ending(context, &delivery, &ending);
         let record = delivery.to_settled(&ending, context);
         if delivery.is_test {
-            return self.remember_test(&delivery, record);
+            return test_delivery::store_record(self, &delivery, record);
         }
-        let record = if delivery.is_on_demand() { self.rank_against_earlier(context, record) } else { record };
+        let record = if delivery.is_on_demand() { requests::rank_against_earlier(self, context, record) } else { record };
         self.store_record(&record, context);
-        self.remember_answers(context, &record, delivery.data(), delivery.data_revision());
+        follow_up::remember_answers(self, context, &record, delivery.data(), delivery.data_revision());
     }
 
     /// Notifies the holders and reports the outcome of a delivery that is not in the replay buffer. Stores no record.
@@ -37,8 +35,8 @@ impl User {
             // The user continues with the other copy.
             context.campaigns.count(&delivery.content, |totals| totals.add_missing(delivery.step, -1));
         }
-        self.record_ending(context, delivery, ending);
-        self.keep_unfinished(context, delivery, ending);
+        recording::record_ending(self, context, delivery, ending);
+        unfinished::keep(self, context, delivery, ending);
         // The user may receive the campaign again in its next window.
         if delivery.is_of_campaign() {
             self.evaluated_change.invalidate();
@@ -61,7 +59,7 @@ impl User {
     /// Stores the record of a settled delivery.
     pub fn store_record(&mut self, record: &Settled, context: &Context<'_>) {
         self.settled.insert(record, context.settings.window_carry);
-        self.schedule_repeat(record, context.at);
+        rounds::schedule_repeat(self, record, context.at);
     }
 
     pub(crate) fn remove_record(&mut self, context: &Context<'_>, record: &Settled) {

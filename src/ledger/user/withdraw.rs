@@ -1,10 +1,9 @@
 //! The commands with which a publisher ends something: withdraw, reset, sign-out and erasure.
 
-use super::context::{Context, OutcomeSubject};
-use super::settle::Ending;
-use super::state::User;
 use super::state::device::Devices;
 use super::state::profile::{Profile, SignedOut};
+use super::{Context, Ending, OutcomeSubject, User};
+use crate::ledger::features::{deliveries, experiments};
 use crate::ledger::merge::Merge;
 use crate::ledger::model::effect::{Action, CloseReason};
 use crate::ledger::model::ids::EngagementId;
@@ -106,8 +105,8 @@ impl User {
             let about = OutcomeSubject::engagement(spread.id(), Some(spread.window));
             context.report(OutcomeKind::Dropped, OutcomeSubject { reason: Some(Reason::UserForgotten), ..about });
         }
-        self.leave_lists(context);
-        self.leave_experiments(context);
+        deliveries::leave_lists(self, context);
+        experiments::leave_all(&mut self.participations, context);
         let Profile { signed_out, mut merges, .. } = self.profile.take().map(|profile| *profile).unwrap_or_default();
         // Keep the merged IDs until they have been erased too.
         merges.iter_mut().for_each(Merge::forget);

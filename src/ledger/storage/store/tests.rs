@@ -11,8 +11,9 @@ use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::storage::due_index::DueIndex;
 use crate::ledger::storage::snapshot::{UserExtension, encode};
+use crate::ledger::user::Settled;
 use crate::ledger::user::state::evaluated_change::EvaluatedChange;
-use crate::ledger::user::state::settled::{Settled, Times};
+use crate::ledger::user::state::settled::Times;
 
 const CARRY: Millis = Millis(0);
 

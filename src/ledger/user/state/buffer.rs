@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::delivery::Delivery;
 use crate::ledger::model::command::Key;
 use crate::ledger::model::ids::{DeviceId, EngagementId};
+use crate::ledger::user::Delivery;
 
 /// The unsettled deliveries of a user.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

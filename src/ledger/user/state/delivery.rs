@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::request::{Origin, Request};
-use super::settled::{CampaignDelivery, REVISED, Settled, Times};
+use super::settled::{CampaignDelivery, REVISED, Times};
 use crate::ledger::campaign::experiment::Arm;
 use crate::ledger::model::command::Key;
 use crate::ledger::model::content::Content;
@@ -17,8 +17,7 @@ use crate::ledger::model::time::{LedgerTime, Millis, NEVER};
 use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::answers::DataSource;
-use crate::ledger::user::context::Context;
-use crate::ledger::user::settle::Ending;
+use crate::ledger::user::{Context, Ending, Settled};
 
 /// An unsettled delivery. The struct is kept small because many deliveries wait for offline users.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -12,7 +12,7 @@ pub(crate) mod spread;
 pub(crate) mod device;
 pub mod profile;
 pub(crate) mod evaluated_change;
-mod settled_records;
+pub(crate) mod settled_records;
 mod packed;
 mod device_names;
 
@@ -23,9 +23,10 @@ use self::device::Devices;
 use self::evaluated_change::EvaluatedChange;
 use self::profile::Profile;
 use self::settled_records::SettledRecords;
-use self::spread::Spread;
+use super::Spread;
 use crate::ledger::features::participation::Participations;
 use crate::ledger::model::ids::WindowId;
+use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::model::window::Window;
@@ -128,5 +129,21 @@ impl User {
             profile.targeting.take_if(|targeting| targeting.is_empty() && !(needs_mark && targeting.visited_at.is_some()));
         }
         self.profile.take_if(|profile| profile.is_empty());
+    }
+
+    /// Returns the campaign change count at the user's last visit, whether or not every delivery could be created.
+    pub fn visited_change(&self) -> u64 {
+        self.evaluated_change.change_count()
+    }
+
+    /// Schedules an evaluation of the campaigns, unless an earlier one is scheduled.
+    pub fn evaluate_campaigns_at(&mut self, at: LedgerTime) {
+        self.next_repeat_at = if self.next_repeat_at > LedgerTime(0) { self.next_repeat_at.min(at) } else { at };
+    }
+
+    /// Returns whether the user may still answer a campaign. The tags are then kept after the last device leaves,
+    /// because the answer can arrive over HTTP or in the next hello.
+    pub(crate) fn may_respond(&self) -> bool {
+        self.buffer.campaign_count() > 0 && self.buffer.iter().any(|delivery| delivery.is_of_campaign() && delivery.state > State::Queued)
     }
 }

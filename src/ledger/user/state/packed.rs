@@ -1,13 +1,14 @@
 //! The byte format of a settled record, about 50 bytes each. Records are length-prefixed and concatenated.
 //! `settled_records` decides their order and chunking.
 
-use super::settled::{CampaignDelivery, Settled, Times};
+use super::settled::{CampaignDelivery, Times};
 use crate::ledger::campaign::experiment::Arm;
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{EngagementId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::outcome::Reason;
+use crate::ledger::user::Settled;
 use crate::ledger::user::answers::SettledData;
 
 /// An index into the user's table of device names.

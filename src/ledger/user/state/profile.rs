@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 
 use serde::{Deserialize, Serialize};
 
-use super::User;
 use crate::ledger::features::targeting::Targeting;
 use crate::ledger::merge::{Merge, MergeItem, Merged, REDIRECT_RETENTION, Stage};
 use crate::ledger::model::command::Key;
@@ -12,6 +11,7 @@ use crate::ledger::model::ids::{EngagementId, GroupName, UserId};
 use crate::ledger::model::limits::Settings;
 use crate::ledger::model::time::{LedgerTime, Millis, NEVER};
 use crate::ledger::targeting::tags::Tags;
+use crate::ledger::user::User;
 use crate::ledger::user::aliases::KeyAlias;
 
 /// The maximum `spacing` of an engagement.
@@ -194,6 +194,24 @@ impl User {
     /// Returns the targeting state, creating it if necessary. `User::tidy` removes it if it stays empty.
     pub(crate) fn ensure_targeting(&mut self) -> &mut Targeting {
         self.profile.get_or_insert_default().targeting.get_or_insert_default()
+    }
+
+    pub fn is_visitor(&self) -> bool {
+        self.visited_at().is_some()
+    }
+
+    pub(crate) fn visited_at(&self) -> Option<LedgerTime> {
+        self.targeting()?.visited_at
+    }
+
+    /// Returns the number of campaigns that list the user.
+    pub fn listings_count(&self) -> usize {
+        self.profile.as_ref().map_or(0, |profile| profile.listed.len())
+    }
+
+    /// Returns whether the user is connected or listed, and so can receive campaigns.
+    pub fn may_get_campaigns(&self) -> bool {
+        self.devices.is_present() || self.profile.as_ref().is_some_and(|profile| !profile.listed.is_empty())
     }
 }
 

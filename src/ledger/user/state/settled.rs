@@ -11,8 +11,8 @@ use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::outcomes::outcome::Reason;
+use crate::ledger::user::Context;
 use crate::ledger::user::answers::SettledData;
-use crate::ledger::user::context::Context;
 
 /// The fingerprint of an engagement that had revisions. A publish of any revision counts as a duplicate.
 pub(crate) const REVISED: u64 = 0;

@@ -8,10 +8,10 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::device_names::Names;
 use super::packed::{Packed, Slot, Slots};
-use super::settled::Settled;
 use crate::ledger::model::command::Key;
 use crate::ledger::model::ids::{DeviceId, EngagementId};
 use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::user::Settled;
 
 /// A chunk with more records is split in two.
 const CHUNK_LEN_MAX: u32 = 64;

@@ -3,13 +3,14 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::delivery::{Delivery, DeviceState, buffered_bytes};
+use super::delivery::{DeviceState, buffered_bytes};
 use super::request::Origin;
 use crate::ledger::model::content::Content;
 use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::outcome::Reason;
+use crate::ledger::user::Delivery;
 
 /// A published device-scoped engagement. It is kept until its window closes, so that duplicates are detected.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
