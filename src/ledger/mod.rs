@@ -75,6 +75,7 @@ pub mod campaign;
 pub mod user;
 pub mod capacity;
 pub(crate) mod features;
+mod hooks;
 pub mod merge;
 pub mod storage;
 #[expect(clippy::module_inception, reason = "`Ledger` is the main type of this module")]

@@ -8,7 +8,7 @@ use super::selection::Subject;
 use crate::ledger::campaign::Campaign;
 use crate::ledger::campaign::registry::{Campaigns, has_started};
 use crate::ledger::model::content::Content;
-use crate::ledger::model::effect::{Action, WithdrawReason};
+use crate::ledger::model::effect::WithdrawReason;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::user::state::buffer::ReplayBuffer;
 use crate::ledger::user::{Context, Delivery, User};
@@ -65,8 +65,7 @@ pub(crate) fn withdraw_ineligible(user: &mut User, context: &mut Context<'_>) {
         let delivery = user.buffer.get_mut(index);
         for holder in delivery.holders().to_vec() {
             let Some(connection) = user.devices.connection_of(&holder.device) else { continue };
-            let (id, window, reason, at) = (delivery.id(), delivery.window, delivery.release_reason(context), context.at);
-            context.send(connection, Action::Withdraw { id, window, reason, at });
+            context.send_withdraw(connection, delivery, delivery.release_reason(context));
             delivery.demote_holder(&holder.device);
         }
     }

@@ -2,7 +2,7 @@
 
 use super::checklists;
 use super::requests::{self, DAY};
-use crate::ledger::model::effect::{Action, WithdrawReason};
+use crate::ledger::model::effect::WithdrawReason;
 use crate::ledger::model::ids::DeviceId;
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::Millis;
@@ -55,8 +55,7 @@ pub(crate) fn clear_way_for(user: &mut User, context: &mut Context<'_>, index: u
         let must_release = if holder.device == *requester { holder.deferral.is_some() } else { delivery.is_single_holder() };
         if must_release {
             if let Some(connection) = user.devices.connection_of(&holder.device) {
-                let (id, window, at) = (delivery.id(), delivery.window, context.at);
-                context.send(connection, Action::Withdraw { id, window, reason: WithdrawReason::Moved, at });
+                context.send_withdraw(connection, delivery, WithdrawReason::Moved);
             }
             delivery.demote_holder(&holder.device);
         }

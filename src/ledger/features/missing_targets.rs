@@ -15,10 +15,10 @@ impl Delivery {
         }
     }
 
-    /// Reverts a report, because the user has seen the current step. Call this before advancing the step.
-    pub fn clear_missing(&mut self, context: &mut Context<'_>) {
+    /// Reverts a report, because the user has seen the stop that follows `finished_step`.
+    pub fn clear_missing(&mut self, context: &mut Context<'_>, finished_step: u8) {
         if std::mem::take(&mut self.is_target_missing) {
-            context.campaigns.count(&self.content, |totals| totals.add_missing(self.step, -1));
+            context.campaigns.count(&self.content, |totals| totals.add_missing(finished_step, -1));
         }
     }
 }

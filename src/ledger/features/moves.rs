@@ -8,7 +8,6 @@
 use serde::{Deserialize, Serialize};
 
 use super::participation::Participations;
-use crate::ledger::merge::Merge;
 use crate::ledger::model::ids::{UserId, WindowId};
 use crate::ledger::user::{Context, User};
 
@@ -46,8 +45,8 @@ pub(crate) fn add(participations: &mut Participations, context: &Context<'_>, ca
 /// Earlier rules recorded no moves. When one of their merges expires, any response that was open during it may have
 /// moved.
 pub(crate) fn infer(user: &mut User, context: &Context<'_>) {
-    let is_due = |merge: &&Merge| merge.at <= context.campaigns.collection.moves_since && merge.has_expired(context.at);
-    for merge in Vec::from_iter(user.merges().filter(is_due).cloned()) {
+    let unrecorded = user.merges().filter(|merge| merge.at <= context.campaigns.collection.moves_since);
+    for merge in Vec::from_iter(unrecorded.filter(|merge| merge.has_expired(context.at)).cloned()) {
         let open = user.buffer.iter().filter(|open| open.data().is_some()).map(|open| (open.id(), open.window));
         let settled = user.settled.iter().filter(|record| record.has_response(context) && record.times.settled_at >= merge.at);
         for (id, window) in Vec::from_iter(open.chain(settled.map(|record| (record.id, record.window)))) {

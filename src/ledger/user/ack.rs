@@ -1,117 +1,93 @@
-//! Acks, dismissals and snoozes. They are matched by key, and the sending device need not be a holder.
+//! An ack confirms that a delivery was shown, or that the user finished one of its steps.
+//!
+//! It is matched by its key, and its device need not be a holder. The step never falls, so an ack is safe to repeat.
 
-use super::answers::{count_correction, reported_data};
+use super::answers::{report_correction, report_step, reported_data};
 use super::{Context, Delivery, Ending, OutcomeSubject, User};
-use crate::ledger::features::{checklists, experiments, follow_up, recording, requests, unfinished, visitors};
+use crate::ledger::hooks;
 use crate::ledger::model::command::{Ack, By};
 use crate::ledger::model::effect::Action;
+use crate::ledger::model::ids::DeviceId;
 use crate::ledger::model::reply::{AckReply, Confirm, State};
 use crate::ledger::outcomes::outcome::OutcomeKind;
-use crate::ledger::responses::Cause;
+
+/// What an ack has changed in an open delivery.
+pub(crate) struct Progress {
+    pub state_before: State,
+    pub step_before: u8,
+    pub was_seen: bool,
+    /// The state that the ack reaches. If it is settled, the delivery is about to leave the buffer.
+    pub state: State,
+    pub has_advanced: bool,
+    /// Whether the ack has data that is not stale.
+    pub has_data: bool,
+    /// Whether that data differs from the earlier data.
+    pub has_new_data: bool,
+}
 
 impl User {
-    /// Applies an ack or dismiss. If a merge replaced the delivery that the key refers to, it applies to the replacement.
+    /// Applies an ack or dismiss. If a merge replaced the delivery with its key, it applies to the replacement.
     pub fn ack(&mut self, context: &mut Context<'_>, by: &By, ack: &Ack) -> AckReply {
         match self.resolve_alias(context, &ack.id, ack.window, &by.device) {
-            Some(window) => self.ack_resolved(context, by, &Ack { window, ..ack.clone() }).about(ack.window),
-            None => self.ack_resolved(context, by, ack),
+            Some(window) => self.check_ack(context, by, &Ack { window, ..ack.clone() }).about(ack.window),
+            None => self.check_ack(context, by, ack),
         }
     }
 
-    fn ack_resolved(&mut self, context: &mut Context<'_>, by: &By, ack: &Ack) -> AckReply {
-        let (device, key) = (&by.device, ack.key());
-        let open = self.buffer.find(&key, device);
+    /// Rejects the ack, or passes it to the open delivery or the record with its key.
+    fn check_ack(&mut self, context: &mut Context<'_>, by: &By, ack: &Ack) -> AckReply {
+        let key = ack.key();
+        let open = self.buffer.find(&key, &by.device);
         let checks_sign_out = !ack.is_dismiss || open.is_some() || context.settings.version.dismiss_checks_sign_out_first();
         if checks_sign_out && by.issued_at > 0 && self.is_signed_out(by.issued_at) {
             return AckReply::SignedOut { id: key.id, window: key.window };
         }
-        if requests::is_outside_link(self, context, device, &key) {
+        if !hooks::may_access(self, context, &by.device, &key) {
             return AckReply::Unknown { id: key.id, window: key.window };
         }
-        let Some(index) = open else {
-            return self.ack_settled(context, device, ack);
-        };
+        let Some(index) = open else { return self.ack_settled(context, &by.device, ack) };
+        let steps = self.buffer.get(index).content.steps();
+        match u8::try_from(ack.step) {
+            Ok(step) if step <= steps => AckReply::Confirm(self.ack_open(context, index, by, ack, step)),
+            _ => AckReply::OutOfRange { id: key.id, window: key.window, steps },
+        }
+    }
+
+    fn ack_open(&mut self, context: &mut Context<'_>, index: usize, by: &By, ack: &Ack, step: u8) -> Confirm {
         let delivery = self.buffer.get(index);
-        let steps = delivery.content.steps();
-        let Some(step) = u8::try_from(ack.step).ok().filter(|step| *step <= steps) else {
-            return AckReply::OutOfRange { id: key.id, window: key.window, steps };
-        };
-        if visitors::exceeds_limit(self, context, delivery, ack) {
-            return match self.ack_resolved(context, by, &Ack { data: None, ..ack.clone() }) {
-                AckReply::Confirm(confirm) => AckReply::Confirm(Confirm { stored: Some(false), ..confirm }),
-                other => other,
-            };
-        }
-        if let Some(data) = ack.data.as_ref().and_then(|data| checklists::with_missing_ticks(self, context, delivery, Some(data))) {
-            let reply = self.ack_resolved(context, by, &Ack { data: Some(data), ..ack.clone() });
-            // The sender lacks some of the ticks too.
-            if let Some(index) = self.buffer.find(&key, device) {
-                checklists::share_ticks(self, context, index);
-            }
-            return reply;
-        }
-        AckReply::Confirm(match ack.is_dismiss {
+        let amended = hooks::before_ack(self, context, delivery, ack);
+        let ack = amended.as_ref().map_or(ack, |amended| &amended.ack);
+        let mut reply = match ack.is_dismiss {
             true => self.dismiss(context, index, by, ack, step),
             false if step < delivery.step && !mutant!(StepFalls) => confirm(context, delivery, delivery.state, ack),
             false => self.advance(context, index, by, ack, step),
-        })
+        };
+        if let Some(amended) = amended {
+            hooks::after_amended_ack(self, context, &by.device, &amended, &mut reply);
+        }
+        reply
     }
 
+    /// Stores the ack's step and data. Then it settles the delivery, or sends the progress to the other holders.
     fn advance(&mut self, context: &mut Context<'_>, index: usize, by: &By, ack: &Ack, step: u8) -> Confirm {
-        let device = &by.device;
         let delivery = self.buffer.get_mut(index);
-        let (state_before, step_before, was_seen) = (delivery.state, delivery.step, delivery.is_seen());
-        let is_different = ack.data.as_ref() != delivery.data();
-        let has_data = delivery.accept_data(context, device, ack, step);
-        let is_corrected = context.settings.version.reports_corrected_answers() && step > 0 && has_data && is_different;
-        let is_changed = step > step_before || has_data && is_different;
-        if step > step_before || step == 0 {
-            delivery.clear_missing(context);
+        let progress = store_progress(context, delivery, &by.device, ack, step);
+        report_progress(context, delivery, &by.device, &progress);
+        let reply = confirm(context, delivery, progress.state, ack);
+        hooks::on_progress(self, context, index, &progress);
+        if !progress.was_seen {
+            self.start_spacing(context, index);
+            hooks::on_shown(self, context, index, &by.device);
         }
-        let state = delivery.advance_to(step);
-        delivery.set_deferral(device, None);
-        if context.settings.version.tracks_advancing_device() && step > step_before {
-            delivery.set_advanced_by(device);
-        }
-        let content = delivery.content.clone();
-        context.campaigns.count(&content, |totals| {
-            totals.moved(state_before, delivery.state);
-            totals.shown += i64::from(!was_seen);
-            totals.stepped(step_before, step);
-        });
-        if state_before < State::Shown {
-            context.report(OutcomeKind::Shown, OutcomeSubject { step: 0, ..OutcomeSubject::delivery(delivery, Some(device)) });
-        }
-        if step > step_before || is_corrected && !state.is_settled() && count_correction(context, delivery) {
-            context.report(
-                OutcomeKind::Step,
-                OutcomeSubject { data: delivery.data().cloned(), ..OutcomeSubject::delivery(delivery, Some(device)) },
-            );
-        }
-        let mut reply = confirm(context, delivery, state, ack);
-        if has_data {
-            unfinished::count_once(self, context, content.campaign(), reply.window);
-        }
-        // A snoozed delivery already counts as seen, and the group's spacing started then.
-        if !was_seen {
-            self.record_shown(context, index, device);
-            experiments::count_shown(&mut self.participations, context, content.campaign(), self.buffer.get(index).arm);
-        }
-        if state != state_before && content.campaign().is_some() {
-            follow_up::reevaluate(self, context.campaigns, &ack.id);
-        }
-        if state.is_settled() {
-            reply.yours = true;
-            self.settle(context, index, Ending { has_new_data: has_data && is_different, ..Ending::by_user(state, by) });
-        } else if step > step_before || has_data {
-            if is_changed {
-                recording::record_progress(self, context, self.buffer.get(index), Cause::User);
-            }
+        if progress.state.is_settled() {
+            self.settle(context, index, Ending { has_new_data: progress.has_new_data, ..Ending::by_user(progress.state, by) });
+        } else if progress.has_advanced || progress.has_data {
             self.send_progress(context, index, Some(by));
         }
         reply
     }
 
+    /// Sends the delivery's step and data to its holders, except to the sender `by`.
     pub(crate) fn send_progress(&self, context: &mut Context<'_>, index: usize, by: Option<&By>) {
         let delivery = self.buffer.get(index);
         for holder in delivery.holders() {
@@ -123,6 +99,34 @@ impl User {
     }
 }
 
+fn store_progress(context: &Context<'_>, delivery: &mut Delivery, device: &DeviceId, ack: &Ack, step: u8) -> Progress {
+    let Delivery { state: state_before, step: step_before, .. } = *delivery;
+    let was_seen = delivery.is_seen();
+    let is_different = ack.data.as_ref() != delivery.data();
+    let has_advanced = step > step_before;
+
+    let has_data = delivery.accept_data(context, device, ack, step);
+    let state = delivery.advance_to(step);
+    delivery.set_deferral(device, None);
+    if has_advanced && context.settings.version.tracks_advancing_device() {
+        delivery.set_advanced_by(device);
+    }
+    Progress { state_before, step_before, was_seen, state, has_advanced, has_data, has_new_data: has_data && is_different }
+}
+
+/// Reports the first showing, and a finished step or a corrected answer, to the outcome feed.
+fn report_progress(context: &mut Context<'_>, delivery: &mut Delivery, device: &DeviceId, progress: &Progress) {
+    if progress.state_before < State::Shown {
+        context.report(OutcomeKind::Shown, OutcomeSubject { step: 0, ..OutcomeSubject::delivery(delivery, Some(device)) });
+    }
+    if progress.has_advanced {
+        report_step(context, delivery, device);
+    } else if progress.has_new_data && !progress.state.is_settled() {
+        report_correction(context, delivery, device);
+    }
+}
+
+/// Builds the reply to an ack that leaves an open delivery in `state`. `yours` is true if this ack settles it.
 pub(crate) fn confirm(context: &Context<'_>, delivery: &Delivery, state: State, ack: &Ack) -> Confirm {
     Confirm {
         id: delivery.id(),
@@ -130,7 +134,7 @@ pub(crate) fn confirm(context: &Context<'_>, delivery: &Delivery, state: State, 
         step: u32::from(delivery.step),
         steps: delivery.content.steps(),
         state,
-        yours: false,
+        yours: state.is_settled(),
         at: context.at,
         stored: reported_data(context, ack).map(|data| delivery.data() == Some(data)),
     }

@@ -8,15 +8,13 @@ use serde::{Deserialize, Serialize};
 use super::state::settled::CampaignDelivery;
 use super::{Context, Delivery, OutcomeSubject, Settled, User};
 use crate::ledger::campaign::registry::Campaigns;
-use crate::ledger::features::{checklists, experiments, follow_up, recording, test_delivery, unfinished};
+use crate::ledger::hooks;
 use crate::ledger::model::command::Ack;
 use crate::ledger::model::engagement::{Payload, hash_of};
 use crate::ledger::model::ids::DeviceId;
 use crate::ledger::model::reply::{AckReply, Confirm, State};
-use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
-use crate::ledger::responses::{ResponseChange, ResponseKey};
 
 /// Maximum number of outcomes per delivery for acks that repeat a step with other data. Without a limit, one user could
 /// fill the outcome log.
@@ -160,14 +158,10 @@ impl User {
     pub fn store_late_answer(&mut self, context: &mut Context<'_>, record: Settled, device: &DeviceId, ack: &Ack) -> Settled {
         let (Some(data), Ok(step)) = (&ack.data, u8::try_from(ack.step)) else { return record };
         if record.is_deleted() {
-            // The ack has written the answers to the log again. Every `Delete` makes the node rewrite its log, and this
-            // one removes no response, because no answer is earlier than its cutoff.
-            let campaign = record.campaign_delivery.map_or(0, |past| past.campaign_number);
-            let key = ResponseKey { campaign, user: context.user.clone(), window: record.window };
-            context.responses.push(ResponseChange::Delete(key, Some(LedgerTime(0))));
+            hooks::on_answer_after_deletion(context, &record);
             return record;
         }
-        checklists::keep_late_ticks(self, context, &record, data);
+        hooks::keep_late_ticks(self, context, &record, data);
         let is_enabled = context.settings.version.keeps_offline_answers() && !mutant!(LateAnswerDropped);
         let is_newer = step <= record.steps && Some(step) > record.data_step();
         if !is_enabled || !is_newer || !record.takes_late_answers(context.campaigns, context.settings.version) {
@@ -176,8 +170,7 @@ impl User {
         let sent_revision = record.data.map_or(0, |data| data.sent_revision);
         let newest_revision = context.campaigns.get(&record.id).map_or(0, |campaign| campaign.content_revision).max(sent_revision);
         let revision = answered_revision(ack, sent_revision, newest_revision);
-        let is_duplicate = unfinished::count_late_answer(self, context, &record) || record.reason == Some(Reason::Merged);
-        recording::record_late(self, context, &record, ack, revision, is_duplicate);
+        hooks::on_late_answer(self, context, &record, ack, revision);
         let subject = OutcomeSubject { revision, ..OutcomeSubject::engagement(record.id.clone(), Some(record.window)) };
         context.report(
             OutcomeKind::Late,
@@ -193,8 +186,7 @@ impl User {
             ..record
         };
         self.store_record(&record, context);
-        experiments::count_shown(&mut self.participations, context, campaign_delivery.map(|past| past.campaign_number), record.arm);
-        follow_up::remember_answers(self, context, &record, Some(data), revision);
+        hooks::after_late_answer(self, context, &record, data, revision);
         record
     }
 
@@ -202,7 +194,7 @@ impl User {
     pub(crate) fn ack_settled(&mut self, context: &mut Context<'_>, device: &DeviceId, ack: &Ack) -> AckReply {
         let key = ack.key();
         let record = self.settled.find(&key, device).map(|record| self.store_late_answer(context, record, device, ack));
-        match record.or_else(|| test_delivery::find_record(self, &key, device)) {
+        match record.or_else(|| hooks::find_test(self, &key, device)) {
             None => AckReply::Unknown { id: key.id, window: key.window },
             Some(record) if ack.step > u32::from(record.steps) => {
                 AckReply::OutOfRange { id: key.id, window: key.window, steps: record.steps }
@@ -235,10 +227,19 @@ pub(crate) fn reported_data<'a>(context: &Context<'_>, ack: &'a Ack) -> Option<&
     ack.data.as_ref().filter(|_| context.settings.version.keeps_offline_answers())
 }
 
-/// Returns whether a corrected answer is reported as an outcome, and counts it if so.
-pub(crate) fn count_correction(context: &mut Context<'_>, delivery: &mut Delivery) -> bool {
-    let is_reported =
-        delivery.corrections < CORRECTIONS_MAX && (delivery.is_test || !context.outcomes.reduces(context.user, context.settings));
-    delivery.corrections += u8::from(is_reported && context.settings.version.limits_corrected_answers());
-    is_reported
+pub(super) fn report_step(context: &mut Context<'_>, delivery: &Delivery, device: &DeviceId) {
+    let about = OutcomeSubject::delivery(delivery, Some(device));
+    context.report(OutcomeKind::Step, OutcomeSubject { data: delivery.data().cloned(), ..about });
+}
+
+/// Reports new data for a step that was already finished.
+pub(super) fn report_correction(context: &mut Context<'_>, delivery: &mut Delivery, device: &DeviceId) {
+    if delivery.step == 0 || delivery.corrections >= CORRECTIONS_MAX || !context.settings.version.reports_corrected_answers() {
+        return;
+    }
+    let is_reduced = !delivery.is_test && context.outcomes.reduces(context.user, context.settings);
+    if !is_reduced {
+        delivery.corrections += u8::from(context.settings.version.limits_corrected_answers());
+        report_step(context, delivery, device);
+    }
 }

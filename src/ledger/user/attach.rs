@@ -3,7 +3,7 @@
 //! `screen` reconciles what the device shows.
 
 use super::{Context, Device, User};
-use crate::ledger::features::{targeting, visitors};
+use crate::ledger::hooks;
 use crate::ledger::model::command::{Attach, By, Greeting, Visibility};
 use crate::ledger::model::effect::{Action, CloseReason};
 use crate::ledger::model::ids::DeviceId;
@@ -27,10 +27,7 @@ impl User {
         if self.is_signed_out(attach.issued_at) {
             return AttachReply::SignedOut;
         }
-        if context.link_campaign(&attach.device).is_none() {
-            targeting::mark_identified(self);
-            visitors::set_visited_at(self, attach.is_visitor.then_some(context.at));
-        }
+        hooks::on_attach(self, context, attach);
         let mut acks = if mutant!(OffersBeforeAcks) { Vec::new() } else { self.apply_acks(context, attach) };
         let known = self.devices.get(&attach.device).map(|device| device.connection);
         if self.has_reconnected_since(context, attach) && !mutant!(LateHelloReplaces) {

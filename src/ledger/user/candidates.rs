@@ -2,7 +2,8 @@
 
 use super::device_filter::DeviceFilter;
 use super::{Context, Delivery, Device, User};
-use crate::ledger::features::{cap, eligibility};
+use crate::ledger::hooks;
+use crate::ledger::model::effect::WithdrawReason;
 use crate::ledger::model::ids::{ConnectionId, DeviceId};
 
 /// An attached device and its capacity for more offers.
@@ -10,12 +11,17 @@ pub(crate) struct Candidate {
     pub device: DeviceId,
     pub(crate) connection: ConnectionId,
     /// Includes one slot beyond `max_in_flight`, which only a requested delivery can take.
-    pub(crate) free_slots: usize,
+    free_slots: usize,
     /// The number of requested deliveries that the device has yet to get.
-    pub(crate) awaited_count: usize,
+    awaited_count: usize,
 }
 
 impl Candidate {
+    pub fn take_slot(&mut self, delivery: &Delivery) {
+        self.free_slots -= 1;
+        self.awaited_count -= usize::from(delivery.waiting_requester() == Some(&self.device));
+    }
+
     /// Returns whether the device has capacity, does not hold the delivery yet, and the delivery is not another device's.
     fn can_hold(&self, delivery: &Delivery) -> bool {
         let is_requested = delivery.request.as_ref().is_some_and(|request| request.device == self.device) && !mutant!(RequestWaitsForSlot);
@@ -58,10 +64,8 @@ impl User {
         let (found, candidate) = available.min_by_key(|(_, candidate)| !delivery.is_requested_by(&candidate.device))?;
         let delivery = &delivery.for_device(&candidate.device);
         let may_start = self.is_off_other_screens(delivery)
-            && context.campaigns.may_offer(&delivery.content, delivery.state)
-            && eligibility::is_still_targeted(self, context, delivery)
             && self.group_wait(delivery, context.at).is_none()
-            && cap::wait(self, context.campaigns, delivery, context.at, context.settings.version).is_none();
+            && hooks::may_offer(self, context, delivery);
         may_start.then_some(found)
     }
 
@@ -77,5 +81,17 @@ impl User {
         let holder = self.devices.get(&delivery.holders().first().filter(|_| may_move)?.device)?;
         let is_hidden = holder.is_attached() && !holder.is_visible();
         (is_hidden && DeviceFilter::of_delivery(delivery, context).active(&self.devices).is_some()).then_some(holder)
+    }
+
+    /// Withdraws single-holder deliveries from hidden devices once another device that can show them is visible.
+    pub(crate) fn move_from_hidden(&mut self, context: &mut Context<'_>) {
+        for index in 0..self.buffer.len() {
+            let Some(holder) = self.hidden_holder(self.buffer.get(index), context) else { continue };
+            let (device, connection, delivery) = (holder.id.clone(), holder.connection, self.buffer.get_mut(index));
+            if !mutant!(MovedWithoutWithdraw) {
+                context.send_withdraw(connection, delivery, WithdrawReason::Moved);
+            }
+            delivery.demote_holder(&device);
+        }
     }
 }

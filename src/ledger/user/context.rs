@@ -4,7 +4,7 @@ use super::Delivery;
 use crate::ledger::campaign::experiment::Arm;
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::model::content::RecentContents;
-use crate::ledger::model::effect::{Action, Effect};
+use crate::ledger::model::effect::{Action, Effect, WithdrawReason};
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{ConnectionId, DeviceId, EngagementId, UserId, WindowId};
 use crate::ledger::model::limits::Settings;
@@ -32,6 +32,7 @@ pub(crate) struct Context<'a> {
 }
 
 /// The fields of an outcome that identify and describe the delivery.
+#[derive(Clone)]
 pub(crate) struct OutcomeSubject {
     pub id: EngagementId,
     pub window: Option<WindowId>,
@@ -73,6 +74,11 @@ impl Context<'_> {
     /// Queues an effect for a connection.
     pub fn send(&mut self, connection: ConnectionId, action: Action) {
         self.effects.push(Effect { user: self.user.clone(), connection, action });
+    }
+
+    /// Tells a connection to take a delivery off its screen.
+    pub fn send_withdraw(&mut self, connection: ConnectionId, delivery: &Delivery, reason: WithdrawReason) {
+        self.send(connection, Action::Withdraw { id: delivery.id(), window: delivery.window, reason, at: self.at });
     }
 
     /// Appends an outcome to the log.

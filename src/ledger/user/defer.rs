@@ -5,7 +5,7 @@
 
 use super::state::delivery::Deferral;
 use super::{Context, Delivery, User};
-use crate::ledger::features::{cap, eligibility};
+use crate::ledger::hooks;
 use crate::ledger::model::command::Defer;
 use crate::ledger::model::effect::Action;
 use crate::ledger::model::ids::{ConnectionId, DeviceId};
@@ -54,10 +54,6 @@ impl User {
     /// Returns whether the delivery's group, the cap and the campaign allow a grant. A user who has seen the delivery may
     /// finish it even if its campaign is paused or no longer targets the user.
     fn may_resume(&self, context: &Context<'_>, delivery: &Delivery) -> bool {
-        let may_start =
-            || context.campaigns.may_offer(&delivery.content, delivery.state) && eligibility::is_still_targeted(self, context, delivery);
-        let waits = self.group_wait(delivery, context.at).is_some()
-            || cap::wait(self, context.campaigns, delivery, context.at, context.settings.version).is_some();
-        !waits && (delivery.is_seen() || may_start())
+        self.group_wait(delivery, context.at).is_none() && (delivery.is_seen() || hooks::may_offer(self, context, delivery))
     }
 }

@@ -1,7 +1,7 @@
 //! Timed work for a user (expiring leases, deliveries, windows and records), and the index that schedules it.
 
 use super::{Context, Delivery, Device, Ending, OutcomeSubject, User};
-use crate::ledger::features::{cap, eligibility, follow_up, lapse, moves, rounds, triggers, visitors};
+use crate::ledger::hooks;
 use crate::ledger::model::effect::Action;
 use crate::ledger::model::ids::DeviceId;
 use crate::ledger::model::limits::Settings;
@@ -19,8 +19,7 @@ impl User {
         for device in &expired_devices {
             self.drop_device(device);
         }
-        lapse::end_lapsed_requests(self, context);
-        visitors::expire_if_idle(self, context);
+        hooks::before_expiry(self, context);
         let is_exempt = |delivery: &Delivery| mutant!(HeldNeverExpires) && !delivery.holders().is_empty();
         let has_ended = |user: &User, context: &Context<'_>, delivery: &Delivery| {
             let message_ends_at = || context.campaigns.message_ends_at(&delivery.content, context.settings.version);
@@ -38,18 +37,13 @@ impl User {
             }
         }
         self.report_unseen(context);
-        rounds::process_due_repeats(self, at);
-        triggers::pass_time(self, context);
+        hooks::run_timers(self, context);
         if self.settled.forget_due().is_some_and(|due| due <= at) {
-            follow_up::keep_followed_results(self, context);
-            let extended = rounds::extended_records(&self.settled, context);
+            let extended = hooks::before_records_expire(self, context);
             self.settled.forget(at, context.settings.window_carry);
             extended.iter().for_each(|record| self.store_record(record, context));
-            // A campaign that repeats in each window may be due again.
-            self.evaluated_change.invalidate();
         }
-        cap::extend_showings(self, context);
-        moves::infer(self, context);
+        hooks::before_profile_expires(self, context);
         if let Some(profile) = &mut self.profile {
             profile.pass_time(at);
         }
@@ -83,7 +77,7 @@ impl User {
             let is_blocked =
                 context.settings.version.unseen_waits_while_blocked() && !context.campaigns.may_offer(&delivery.content, delivery.state);
             let may_be_offered_later =
-                is_blocked && context.campaigns.is_paused(&delivery.content) || !eligibility::is_still_targeted(self, context, delivery);
+                is_blocked && context.campaigns.is_paused(&delivery.content) || !hooks::is_still_targeted(self, context, delivery);
             let is_unseen = !delivery.is_seen();
             if is_unseen && !is_blocked && !may_be_offered_later {
                 context.report(OutcomeKind::Unseen, OutcomeSubject::delivery(delivery, None));

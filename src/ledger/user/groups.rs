@@ -2,8 +2,6 @@
 //! A requested delivery never waits for its group.
 
 use super::{Context, Delivery, User};
-use crate::ledger::features::{cap, triggers};
-use crate::ledger::model::ids::DeviceId;
 use crate::ledger::model::time::LedgerTime;
 
 /// Why a delivery's group holds it back.
@@ -39,19 +37,9 @@ impl User {
         Some(shown_at.plus(spacing))
     }
 
-    /// Records that the user saw a delivery for the first time, which starts the spacing interval of its group,
-    /// counts towards the cap and resets its trigger.
-    pub fn record_shown(&mut self, context: &Context<'_>, index: usize, device: &DeviceId) {
-        let delivery = self.buffer.get(index);
-        let (content, published_at, is_exempt) = (delivery.content.clone(), delivery.published_at, delivery.for_device(device).is_exempt());
-        if context.keeps_ticks_of(delivery) {
-            // It can store the ticks of its offer now.
-            self.evaluated_change.invalidate();
-        }
-        triggers::finish(self, content.campaign());
-        if !is_exempt {
-            cap::count_showing(self, context, &content);
-        }
+    /// Starts the spacing interval of the delivery's group, because the user saw it for the first time.
+    pub(super) fn start_spacing(&mut self, context: &Context<'_>, index: usize) {
+        let &Delivery { ref content, published_at, .. } = self.buffer.get(index);
         let Some(group) = content.group() else { return };
         let (profile, id) = (self.profile.get_or_insert_default(), content.id());
         // Each device may have its own delivery. The interval starts when the first of them is shown.

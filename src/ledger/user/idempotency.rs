@@ -1,15 +1,20 @@
-//! The idempotency rule: which publish is a duplicate.
+//! The idempotency rule: an engagement ID is delivered to a user once per window.
+//!
+//! A delivery's *key* is its engagement ID and the ID of its window. A publish is a duplicate while the user has an open
+//! delivery of that ID, or a record of one that still blocks it. Otherwise the publish gets a new key.
 
 use super::state::settled::REVISED;
 use super::{Context, Delivery, Settled, Spread, User};
 use crate::ledger::model::content::Content;
 use crate::ledger::model::engagement::{Engagement, Scope};
 use crate::ledger::model::ids::WindowId;
+use crate::ledger::model::limits::Settings;
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::window::Window;
 
 /// An existing delivery with the same key as a publish.
-pub(crate) struct MatchedDelivery {
+pub(crate) struct Duplicate {
     pub window: WindowId,
     pub closes_at: LedgerTime,
     pub state: State,
@@ -22,40 +27,39 @@ pub(crate) struct MatchedDelivery {
 
 impl User {
     /// Finds the existing delivery that a publish of `engagement` would duplicate.
-    pub(crate) fn find_duplicate(&self, context: &Context<'_>, engagement: &Engagement) -> Option<MatchedDelivery> {
-        let id = &engagement.id;
-        if let Some(spread) = self.spreads.iter().find(|spread| spread.is_of(id)) {
-            let (state, step) = self.spread_progress(spread);
-            let fingerprint = Some(spread.content.fingerprint());
-            let open = spread.ended.is_none().then(|| spread.content.clone());
-            return Some(MatchedDelivery { window: spread.window, closes_at: spread.closes_at, state, step, fingerprint, open });
-        }
+    pub(super) fn find_duplicate(&self, context: &Context<'_>, engagement: &Engagement) -> Option<Duplicate> {
+        self.duplicate_spread(engagement)
+            .or_else(|| self.duplicate_delivery(context, engagement))
+            .or_else(|| self.duplicate_record(context, engagement))
+    }
+
+    fn duplicate_delivery(&self, context: &Context<'_>, engagement: &Engagement) -> Option<Duplicate> {
         // A device that still shows the previous window's delivery must not block the next one for other devices.
         let is_over = |delivery: &Delivery| {
             let is_per_device = engagement.scope == Scope::Device && delivery.device().is_some();
             is_per_device && delivery.is_overdue(context.at) && context.settings.version.publish_ignores_overdue_deliveries()
         };
-        if let Some(delivery) = self.buffer.of(id).find(|delivery| !is_over(delivery)) {
-            let Delivery { window, closes_at, state, step, .. } = *delivery;
-            let content = delivery.content.clone();
-            return Some(MatchedDelivery {
-                window,
-                closes_at,
-                state,
-                step: u32::from(step),
-                fingerprint: Some(content.fingerprint()),
-                open: Some(content),
-            });
-        }
-        let carry = context.settings.window_carry;
+        let &Delivery { window, closes_at, state, step, ref content, .. } = self.buffer.of(&engagement.id).find(|own| !is_over(own))?;
+        let fingerprint = Some(content.fingerprint());
+        Some(Duplicate { window, closes_at, state, step: u32::from(step), fingerprint, open: Some(content.clone()) })
+    }
+
+    /// A record blocks a publish until its window closes, and during the carry.
+    fn duplicate_record(&self, context: &Context<'_>, engagement: &Engagement) -> Option<Duplicate> {
         // A device-scoped record blocks a user-scoped publish, but not a device-scoped publish for the other devices.
-        let is_blocking_record = |record: &Settled| {
-            record.times.is_blocking(context.at, carry) && (record.scope == Scope::User || engagement.scope == Scope::User)
-        };
-        let Settled { window, times, state, step, fingerprint, .. } = self.settled.of(id).filter(is_blocking_record).last()?;
-        let is_open = times.is_in_open_window(context.at);
-        let fingerprint = is_open.then_some(fingerprint).filter(|fingerprint| *fingerprint != REVISED);
-        Some(MatchedDelivery { window, closes_at: times.closes_at, state, step: u32::from(step), fingerprint, open: None })
+        let in_scope = self.settled.of(&engagement.id).filter(|record| record.scope == Scope::User || engagement.scope == Scope::User);
+        let blocking = in_scope.filter(|record| record.times.is_blocking(context.at, context.settings.window_carry));
+        let Settled { window, times, state, step, fingerprint, .. } = blocking.last()?;
+        let fingerprint = (times.is_in_open_window(context.at) && fingerprint != REVISED).then_some(fingerprint);
+        Some(Duplicate { window, closes_at: times.closes_at, state, step: u32::from(step), fingerprint, open: None })
+    }
+
+    fn duplicate_spread(&self, engagement: &Engagement) -> Option<Duplicate> {
+        let spread = self.spreads.iter().find(|spread| spread.is_of(&engagement.id))?;
+        let (state, step) = self.spread_progress(spread);
+        let fingerprint = Some(spread.content.fingerprint());
+        let open = spread.ended.is_none().then(|| spread.content.clone());
+        Some(Duplicate { window: spread.window, closes_at: spread.closes_at, state, step, fingerprint, open })
     }
 
     /// Returns the state and step of the first device to settle the spread, or else of the furthest open delivery, or
@@ -74,5 +78,33 @@ impl User {
         let is_merge_pending = context.settings.version.publish_waits_for_merge()
             && self.merge_wait_until(context.settings).is_some_and(|until| until > context.at);
         is_merge_pending && self.find_duplicate(context, engagement).is_none()
+    }
+
+    /// Returns the window of a new delivery. No earlier delivery of the engagement has had its ID.
+    pub(super) fn window_for(&mut self, context: &mut Context<'_>, engagement: &Engagement) -> Window {
+        let session = self.ensure_window(context);
+        let Settings { version, window_length, .. } = *context.settings;
+        match engagement.window {
+            Some(length) => Window::open(context.next_window(), context.at, length),
+            None if version.delivery_shares_session_window() => session,
+            // The delivery gets a full window length from now, but its key uses the current session window's ID.
+            None => {
+                // A session window opened under a longer `window_length` can outlast this delivery's record. Using its
+                // ID would allow the same key to be issued twice.
+                let outlives = version.avoids_window_id_reuse() && session.closes_at > context.at.plus(window_length);
+                let id = if outlives || self.reset_in == session.id { context.next_window() } else { session.id };
+                Window::open(id, context.at, window_length)
+            }
+        }
+    }
+
+    /// Returns the session window, opening one if necessary.
+    pub fn ensure_window(&mut self, context: &mut Context<'_>) -> Window {
+        if let Some(window) = self.window {
+            return window;
+        }
+        let window = Window::open(context.next_window(), context.at, context.settings.window_length);
+        self.window = Some(window);
+        window
     }
 }

@@ -15,7 +15,7 @@ pub(super) mod context;
 pub(super) mod idempotency;
 mod publish;
 mod offer;
-mod ack;
+pub(super) mod ack;
 pub(super) mod settle;
 mod attach;
 mod screen;

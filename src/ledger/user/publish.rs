@@ -1,8 +1,11 @@
-//! Queues a publish.
+//! A publish that is no duplicate becomes a delivery in the user's *replay buffer*.
+//!
+//! The buffer keeps each delivery until it settles, so a device that connects later is still offered it.
 
-use super::idempotency::MatchedDelivery;
+use super::device_filter::DeviceFilter;
+use super::idempotency::Duplicate;
 use super::state::delivery::buffered_bytes;
-use super::{Context, Delivery, OutcomeSubject, Spread, User};
+use super::{Context, Delivery, OutcomeSubject, Settled, Spread, User};
 use crate::ledger::model::content::Content;
 use crate::ledger::model::engagement::{Engagement, Scope};
 use crate::ledger::model::reply::{PublishReply, State};
@@ -10,51 +13,42 @@ use crate::ledger::model::window::Window;
 use crate::ledger::outcomes::outcome::OutcomeKind;
 
 impl User {
-    /// Decides a publish: revises or reports an existing delivery, rejects the publish if a limit is reached, or queues
-    /// a new delivery and offers it if possible.
+    /// Decides a publish: it is a duplicate, exceeds a limit, or queues a new delivery.
     pub fn publish(&mut self, context: &mut Context<'_>, engagement: &Engagement) -> PublishReply {
-        if let Some(known) = self.find_duplicate(context, engagement) {
-            if let Some(reply) = self.revise(context, engagement, &known) {
-                return reply;
-            }
-            let MatchedDelivery { window, state, step, closes_at, fingerprint, .. } = known;
-            if mutant!(LastPublishWins)
-                && let Some(index) = self.buffer.position(|delivery| delivery.is_of(&engagement.id))
-            {
-                let first = self.buffer.remove(index);
-                self.buffer.insert(Delivery { content: Content::of(engagement), ..first });
-            }
-            return match fingerprint {
-                Some(first) if first != engagement.fingerprint => PublishReply::Different { window, state },
-                _ => PublishReply::Duplicate { window, state, step, closes_at },
-            };
+        if let Some(duplicate) = self.find_duplicate(context, engagement) {
+            return self.publish_again(context, engagement, &duplicate);
         }
         let content = Content::of(engagement);
         if let Err(limit) = self.reserve_buffer_space(context, buffered_bytes(&content), context.settings.buffer()) {
             return PublishReply::Full(limit);
         }
-        let session = self.ensure_window(context);
-        let window = match engagement.window {
-            Some(length) => Window::open(context.next_window(), context.at, length),
-            None if context.settings.version.delivery_shares_session_window() => session,
-            // The delivery gets a full window length from now, but its key uses the current session window's ID.
-            None => {
-                // A session window opened under a longer `window_length` can outlast this delivery's record. Using its
-                // ID would allow the same key to be issued twice.
-                let outlives = context.settings.version.avoids_window_id_reuse()
-                    && session.closes_at > context.at.plus(context.settings.window_length);
-                let id = if outlives || self.reset_in == session.id { context.next_window() } else { session.id };
-                Window::open(id, context.at, context.settings.window_length)
-            }
-        };
-        self.insert(context, engagement, window, content);
+        let window = self.window_for(context, engagement);
+        self.queue(context, engagement, window, content);
         // Offer first, so that the reply has the delivery's current state.
         self.make_offers(context);
-        let state = self.buffer.of(&engagement.id).find(|delivery| delivery.window == window.id).map_or(State::Queued, |d| d.state);
+        let state = self.buffer.of(&engagement.id).find(|own| own.window == window.id).map_or(State::Queued, |own| own.state);
         PublishReply::Queued { window: window.id, state, closes_at: window.closes_at }
     }
 
-    fn insert(&mut self, context: &mut Context<'_>, engagement: &Engagement, window: Window, content: Content) {
+    /// The first publish wins, unless a later one has a higher revision.
+    fn publish_again(&mut self, context: &mut Context<'_>, engagement: &Engagement, duplicate: &Duplicate) -> PublishReply {
+        if let Some(reply) = self.revise(context, engagement, duplicate) {
+            return reply;
+        }
+        if mutant!(LastPublishWins)
+            && let Some(index) = self.buffer.position(|delivery| delivery.is_of(&engagement.id))
+        {
+            let first = self.buffer.remove(index);
+            self.buffer.insert(Delivery { content: Content::of(engagement), ..first });
+        }
+        let Duplicate { window, state, step, closes_at, fingerprint, .. } = *duplicate;
+        match fingerprint {
+            Some(first) if first != engagement.fingerprint => PublishReply::Different { window, state },
+            _ => PublishReply::Duplicate { window, state, step, closes_at },
+        }
+    }
+
+    fn queue(&mut self, context: &mut Context<'_>, engagement: &Engagement, window: Window, content: Content) {
         self.last_sequence += 1;
         context.report(OutcomeKind::Published, OutcomeSubject::engagement(engagement.id.clone(), Some(window.id)));
         let ttl_ends_at = engagement.ttl.map_or(window.closes_at, |ttl| context.at.plus(ttl));
@@ -74,13 +68,32 @@ impl User {
         }
     }
 
-    /// Returns the session window, opening one if necessary.
-    pub fn ensure_window(&mut self, context: &mut Context<'_>) -> Window {
-        if let Some(window) = self.window {
-            return window;
+    /// Creates the delivery of every open spread for each attached device that it targets.
+    pub fn expand_spreads(&mut self, context: &mut Context<'_>) {
+        for index in 0..self.spreads.len() {
+            if self.spreads[index].ended.is_some() {
+                continue;
+            }
+            let filter = DeviceFilter::of(&self.spreads[index].content, context);
+            let targeted = self.devices.iter().filter(|device| device.is_attached() && filter.selects(device));
+            let devices: Vec<_> = targeted.map(|device| device.id.clone()).collect();
+            for device in devices {
+                let spread = &self.spreads[index];
+                let id = spread.id();
+                let is_live = self.buffer.of(&id).any(|delivery| delivery.device() == Some(&device));
+                let carry = context.settings.window_carry;
+                let is_done = |record: Settled| record.times.is_blocking(context.at, carry) && record.device.as_ref() == Some(&device);
+                if is_live || self.settled.of(&id).any(is_done) {
+                    continue;
+                }
+                let delivery = spread.delivery(&device);
+                // Without a record, the device could receive the delivery twice, so skip it.
+                if self.reserve_record(context).is_err() {
+                    continue;
+                }
+                self.spreads[index].has_deliveries = true;
+                self.insert_or_drop(context, delivery, self.buffer_limits(context.settings));
+            }
         }
-        let window = Window::open(context.next_window(), context.at, context.settings.window_length);
-        self.window = Some(window);
-        window
     }
 }

@@ -1,10 +1,10 @@
 //! Revisions: publishing an ID again with a higher revision replaces the content of its open deliveries.
 
-use super::idempotency::MatchedDelivery;
+use super::idempotency::Duplicate;
 use super::state::delivery::buffered_bytes;
 use super::{Context, Delivery, User};
 use crate::ledger::campaign::registry::Campaigns;
-use crate::ledger::features::deliveries;
+use crate::ledger::hooks;
 use crate::ledger::model::content::Content;
 use crate::ledger::model::effect::Action;
 use crate::ledger::model::engagement::Engagement;
@@ -12,8 +12,8 @@ use crate::ledger::model::reply::{ExceededLimit, PublishReply};
 
 impl User {
     /// Decides a publish of an existing key by its revision. Returns `None` if the caller must compare the content.
-    pub fn revise(&mut self, context: &mut Context<'_>, engagement: &Engagement, known: &MatchedDelivery) -> Option<PublishReply> {
-        let MatchedDelivery { window, state, step, closes_at, .. } = *known;
+    pub fn revise(&mut self, context: &mut Context<'_>, engagement: &Engagement, known: &Duplicate) -> Option<PublishReply> {
+        let Duplicate { window, state, step, closes_at, .. } = *known;
         let duplicate = PublishReply::Duplicate { window, state, step, closes_at };
         let Some(before) = &known.open else {
             // A settled delivery cannot be revised.
@@ -70,7 +70,7 @@ impl User {
     /// Builds the update message for a delivery whose payload changed.
     pub(crate) fn update_of(&self, campaigns: &Campaigns, delivery: &Delivery) -> Action {
         let (id, window, payload, revision) = (delivery.id(), delivery.window, delivery.content.payload(), delivery.content.revision());
-        match deliveries::personal_values(self, campaigns, delivery) {
+        match hooks::personal_values(self, campaigns, delivery) {
             Some(values) => Action::PersonalUpdate { id, window, payload, revision, values: Box::new(values) },
             None => Action::Update { id, window, payload, revision },
         }

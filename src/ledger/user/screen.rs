@@ -6,7 +6,7 @@ use super::attach::Arrival;
 use super::device_filter::DeviceFilter;
 use super::settle::withdraw_reason;
 use super::{Context, Delivery, Device, User};
-use crate::ledger::features::{cap, eligibility, requests};
+use crate::ledger::hooks;
 use crate::ledger::model::command::{Attach, Greeting, Key, Visibility};
 use crate::ledger::model::effect::{Action, WithdrawReason};
 use crate::ledger::model::ids::ConnectionId;
@@ -70,7 +70,7 @@ impl User {
             let is_deferred = holder.deferral.is_some();
             let is_late = delivery.is_overdue(context.at) && context.settings.version.lost_offer_ends_with_window();
             let own = delivery.for_device(&attach.device);
-            let is_ineligible = eligibility::is_ineligible_for(self, context, &own) || own.waits_for_request();
+            let is_ineligible = hooks::is_ineligible_for(self, context, &own) || own.waits_for_request();
             if delivery.is_single_holder() && !may_show && !is_deferred {
                 // The device never showed it and may not now, so the offer passes to the next device.
                 self.buffer.get_mut(index).undo_offer(&attach.device);
@@ -86,7 +86,7 @@ impl User {
     /// Handles a key that the device reports as open. The device either holds it from now on or is sent a withdraw.
     fn reopen(&mut self, context: &mut Context<'_>, attach: &Attach, key: &Key, shown_step: ShownStep) {
         let device = &attach.device;
-        if requests::is_outside_link(self, context, device, key) {
+        if !hooks::may_access(self, context, device, key) {
             return withdraw(context, attach.connection, key, WithdrawReason::Expired);
         }
         let Some(index) = self.buffer.find(key, device) else {
@@ -127,14 +127,11 @@ impl User {
         if delivery.is_waiting(context.at) || delivery.is_overdue(context.at) || self.is_group_on_screen(delivery) {
             return false;
         }
-        if cap::wait(self, context.campaigns, delivery, context.at, context.settings.version).is_some() {
-            return false;
-        }
         // A view that is open outlasts its request.
         let may_keep = |device: &Device| {
             filter.selects(device) || context.settings.version.requests_lapse() && (device.is_link || filter.accepts(&device.context))
         };
-        if !self.devices.get(&attach.device).is_some_and(may_keep) || eligibility::is_ineligible_for(self, context, delivery) {
+        if !self.devices.get(&attach.device).is_some_and(may_keep) || !hooks::may_hold(self, context, delivery) {
             return false;
         }
         if !delivery.is_single_holder() {

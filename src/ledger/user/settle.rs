@@ -1,9 +1,11 @@
-//! Settles a delivery.
+//! A delivery settles once: it leaves the replay buffer and every screen, and a small *record* takes its place.
+//!
+//! The record makes later publishes duplicates, and tells later acks which device was first.
 
 use super::{Context, Delivery, OutcomeSubject, Settled, User};
-use crate::ledger::features::{follow_up, recording, requests, rounds, test_delivery, unfinished};
+use crate::ledger::hooks;
 use crate::ledger::model::command::By;
-use crate::ledger::model::effect::{Action, WithdrawReason};
+use crate::ledger::model::effect::WithdrawReason;
 use crate::ledger::model::reply::State;
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 
@@ -12,44 +14,27 @@ impl User {
     pub fn settle(&mut self, context: &mut Context<'_>, index: usize, ending: Ending) {
         let delivery = self.buffer.remove(index);
         self.report_ending(context, &delivery, &ending);
-        let record = delivery.to_settled(&ending, context);
-        if delivery.is_test {
-            return test_delivery::store_record(self, &delivery, record);
+        if let Some(record) = hooks::before_record(self, context, &delivery, delivery.to_settled(&ending, context)) {
+            self.store_record(&record, context);
+            hooks::on_settled(self, context, &delivery, &record);
         }
-        let record = if delivery.is_on_demand() { requests::rank_against_earlier(self, context, record) } else { record };
-        self.store_record(&record, context);
-        follow_up::remember_answers(self, context, &record, delivery.data(), delivery.data_revision());
     }
 
     /// Notifies the holders and reports the outcome of a delivery that is not in the replay buffer. Stores no record.
     pub fn report_ending(&mut self, context: &mut Context<'_>, delivery: &Delivery, ending: &Ending) {
+        let reason = if ending.reason == Some(Reason::Merged) { WithdrawReason::Moved } else { withdraw_reason(ending.state) };
         for holder in delivery.holders() {
             if let Some(connection) = self.devices.connection_to_notify(&holder.device, ending.by.as_ref()) {
-                let (id, window, at) = (delivery.id(), delivery.window, context.at);
-                let reason = if ending.reason == Some(Reason::Merged) { WithdrawReason::Moved } else { withdraw_reason(ending.state) };
-                context.send(connection, Action::Withdraw { id, window, reason, at });
+                context.send_withdraw(connection, delivery, reason);
             }
         }
-        context.campaigns.count(&delivery.content, |totals| totals.moved(delivery.state, ending.state));
-        if delivery.is_target_missing && ending.reason == Some(Reason::Merged) {
-            // The user continues with the other copy.
-            context.campaigns.count(&delivery.content, |totals| totals.add_missing(delivery.step, -1));
-        }
-        recording::record_ending(self, context, delivery, ending);
-        unfinished::keep(self, context, delivery, ending);
-        // The user may receive the campaign again in its next window.
-        if delivery.is_of_campaign() {
-            self.evaluated_change.invalidate();
-        }
+        hooks::on_ending(self, context, delivery, ending);
         let device = ending.by.as_ref().map(|by| &by.device);
         // An erased user's answers must not reach the outcome log.
         let data = delivery.data().filter(|_| ending.reason != Some(Reason::UserForgotten)).cloned();
         let about = OutcomeSubject { reason: ending.reason, data, ..OutcomeSubject::delivery(delivery, device) };
         if mutant!(OutcomeTwice) {
-            context.report(
-                settling_outcome(ending.state),
-                OutcomeSubject { reason: ending.reason, ..OutcomeSubject::delivery(delivery, device) },
-            );
+            context.report(settling_outcome(ending.state), about.clone());
         }
         if !(mutant!(ExpiryNotReported) && ending.state == State::Expired) {
             context.report(settling_outcome(ending.state), about);
@@ -59,7 +44,7 @@ impl User {
     /// Stores the record of a settled delivery.
     pub fn store_record(&mut self, record: &Settled, context: &Context<'_>) {
         self.settled.insert(record, context.settings.window_carry);
-        rounds::schedule_repeat(self, record, context.at);
+        hooks::schedule_repeat(self, record, context.at);
     }
 
     pub(crate) fn remove_record(&mut self, context: &Context<'_>, record: &Settled) {

@@ -3,8 +3,7 @@
 use super::state::device::Devices;
 use super::state::profile::{Profile, SignedOut};
 use super::{Context, Ending, OutcomeSubject, User};
-use crate::ledger::features::{deliveries, experiments};
-use crate::ledger::merge::Merge;
+use crate::ledger::hooks;
 use crate::ledger::model::effect::{Action, CloseReason};
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::reply::{EndState, State};
@@ -64,12 +63,8 @@ impl User {
             );
         }
         self.settled.forget_all_of(id, context.settings.window_carry);
-        if let Some(campaign) = context.campaigns.get(id) {
-            self.participations.update(campaign.number, |own| (own.result, own.unfinished) = (None, None));
-        }
         self.reset_in = self.window.map(|window| window.id).unwrap_or_default();
-        // If the engagement belongs to a campaign, the user receives it again.
-        self.evaluated_change.invalidate();
+        hooks::on_reset(self, context, id);
     }
 
     /// Rejects tokens issued before `before`, in Unix seconds, and closes the connections that use them.
@@ -105,11 +100,10 @@ impl User {
             let about = OutcomeSubject::engagement(spread.id(), Some(spread.window));
             context.report(OutcomeKind::Dropped, OutcomeSubject { reason: Some(Reason::UserForgotten), ..about });
         }
-        deliveries::leave_lists(self, context);
-        experiments::leave_all(&mut self.participations, context);
+        hooks::on_erase(self, context);
         let Profile { signed_out, mut merges, .. } = self.profile.take().map(|profile| *profile).unwrap_or_default();
         // Keep the merged IDs until they have been erased too.
-        merges.iter_mut().for_each(Merge::forget);
+        merges.iter_mut().for_each(|merge| merge.forget());
         *self = User::default();
         // Keep the sign-out, so that erasing a user does not make old tokens valid again.
         self.profile = Some(Box::new(Profile { signed_out, merges, ..Profile::default() }));

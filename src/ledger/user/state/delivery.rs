@@ -8,7 +8,7 @@ use super::settled::{CampaignDelivery, REVISED, Times};
 use crate::ledger::campaign::experiment::Arm;
 use crate::ledger::model::command::Key;
 use crate::ledger::model::content::Content;
-use crate::ledger::model::effect::{Offer, PersonalValues, Resume};
+use crate::ledger::model::effect::{Offer, Resume};
 use crate::ledger::model::engagement::{Payload, Scope, SettleOn, Targets};
 use crate::ledger::model::extensible::impl_extensible;
 use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
@@ -413,7 +413,7 @@ impl Delivery {
     }
 
     /// Builds the message for the offer with this number.
-    pub fn offer_message(&self, offer: u32, values: Option<PersonalValues>, context: &Context<'_>) -> Offer {
+    pub fn offer_message(&self, offer: u32, context: &Context<'_>) -> Offer {
         let at = context.at;
         let has_cap = context.campaigns.cap_of(&self.content, context.settings.version).is_some() && !self.is_exempt();
         let resume =
@@ -434,7 +434,7 @@ impl Delivery {
             revision: self.content.revision(),
             resume: context.settings.version.defers_deliveries().then_some(resume),
             variant: self.arm.and_then(|_| context.campaigns.variant_id(&self.id(), self.arm)),
-            values,
+            values: None,
             ends_in: context.campaigns.message_ends_at(&self.content, context.settings.version).map(|ends_at| ends_at.since(at)),
             is_test: self.is_test && context.settings.version.marks_tests(),
             is_requested: self.is_requested,
