@@ -20,12 +20,12 @@ use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
-use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::responses::filter::ANSWER_PREFIX;
 use crate::ledger::responses::question_map::{Origin, QuestionMap};
 use crate::ledger::responses::questions::{Question, valid_answers};
 use crate::ledger::targeting::attributes::Value;
 use crate::ledger::targeting::condition::{Condition, Inputs};
+use crate::ledger::user::state::settled::Standing;
 use crate::ledger::user::{Context, Settled, User};
 
 /// Maximum number of questions whose answers a campaign remembers.
@@ -63,8 +63,7 @@ impl CampaignResult {
     fn of(record: &Settled, campaign: &Campaign) -> Option<CampaignResult> {
         let is_received =
             record.campaign_delivery.is_none_or(|past| past.campaign_number == campaign.number && (past.was_offered || past.was_seen));
-        let is_reset = record.state == State::Withdrawn && record.reason == Some(Reason::Reset);
-        (is_received && !is_reset).then(|| CampaignResult {
+        (is_received && record.standing() != Standing::Reset).then(|| CampaignResult {
             state: record.state,
             at: record.times.settled_at,
             answers: Vec::new(),

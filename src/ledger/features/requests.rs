@@ -17,7 +17,7 @@ use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::state::buffer::ReplayBuffer;
 use crate::ledger::user::state::request::{Origin, Stage};
-use crate::ledger::user::state::settled::{Times, is_done};
+use crate::ledger::user::state::settled::{Standing, Times, is_done};
 use crate::ledger::user::state::settled_records::SettledRecords;
 use crate::ledger::user::{Context, Delivery, Device, Ending, Settled, User};
 
@@ -49,7 +49,7 @@ impl Settled {
 
     /// Returns a copy that blocks nothing and expires after a day. Until then it confirms acks and takes late answers.
     pub(crate) fn superseded(&self, at: LedgerTime) -> Settled {
-        Settled { times: Times { closes_at: at.plus(DAY), ..self.times }, reason: Some(Reason::Reset), ..self.clone() }
+        Settled { times: Times { closes_at: at.plus(DAY), ..self.times }, ..self.voided() }
     }
 }
 
@@ -178,7 +178,7 @@ pub(super) fn supersede_records(user: &mut User, context: &Context<'_>, campaign
 /// Supersedes a stored record. One that was superseded earlier keeps its expiry.
 pub(crate) fn supersede(user: &mut User, context: &Context<'_>, record: &Settled) {
     let superseded = record.superseded(context.at);
-    if record.reason != Some(Reason::Reset) || record.times.closes_at > superseded.times.closes_at {
+    if record.standing() == Standing::Current || record.times.closes_at > superseded.times.closes_at {
         user.remove_record(context, record);
         user.store_record(&superseded, context);
     }

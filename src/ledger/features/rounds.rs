@@ -6,8 +6,7 @@ use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
-use crate::ledger::outcomes::outcome::Reason;
-use crate::ledger::user::state::settled::{CampaignDelivery, Times};
+use crate::ledger::user::state::settled::{CampaignDelivery, Standing, Times};
 use crate::ledger::user::state::settled_records::SettledRecords;
 use crate::ledger::user::{Context, Delivery, Settled, User};
 
@@ -79,12 +78,12 @@ impl Campaigns {
         if let (Some(past), Some(stored)) = (&record.campaign_delivery, self.by_id.get(id)) {
             let campaign = &stored.snapshot.campaign;
             let is_current_round = past.campaign_number == campaign.number && past.round >= campaign.round;
-            return record.reason != Some(Reason::Reset) && (is_current_round || mutant!(FormerTurnCounts));
+            return record.standing() == Standing::Current && (is_current_round || mutant!(FormerTurnCounts));
         }
         let round_boundary = self.by_id.get(id).map(|stored| stored.snapshot.round_boundary).unwrap_or_default();
-        // Window IDs of different shards are not comparable. In a merge, the source shard therefore marks records that
-        // no longer count with `Reason::Reset`.
-        !record.is_of_campaign || record.reason != Some(Reason::Reset) && record.window > round_boundary
+        // Window IDs of different shards are not comparable. In a merge, the source shard therefore voids the records
+        // that no longer count.
+        !record.is_of_campaign || record.standing() == Standing::Current && record.window > round_boundary
     }
 
     /// Returns whether a delivery expired unseen before the user's turn: before the campaign's current start time,

@@ -341,8 +341,7 @@ fn prepare_transfer(user: &mut User, context: &mut Context<'_>, into: &UserId) {
     // Only this shard can tell whether a record still blocks its campaign, because window IDs are per shard.
     let is_blocking_campaign =
         |record: &Settled| !context.settings.version.merge_voids_stale_records() || context.campaigns.is_blocked_by(&record.id, record);
-    let void_if_stale =
-        |record: Settled| if is_blocking_campaign(&record) { record } else { Settled { reason: Some(Reason::Reset), ..record } };
+    let void_if_stale = |record: Settled| if is_blocking_campaign(&record) { record } else { record.voided() };
     let mut records: Vec<Settled> = settled.iter().map(void_if_stale).collect();
     records.sort_by_key(|record| record.sequence);
     let moving = unfinished.into_iter().chain(records.into_iter().map(MergeItem::Settled));

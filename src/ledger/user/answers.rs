@@ -5,7 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::state::settled::CampaignDelivery;
+use super::state::settled::{CampaignDelivery, Standing};
 use super::{Context, Delivery, OutcomeSubject, Settled, User};
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::hooks;
@@ -14,7 +14,7 @@ use crate::ledger::model::engagement::{Payload, hash_of};
 use crate::ledger::model::ids::DeviceId;
 use crate::ledger::model::reply::{AckReply, Confirm, State};
 use crate::ledger::model::version::Version;
-use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
+use crate::ledger::outcomes::outcome::OutcomeKind;
 
 /// Maximum number of outcomes per delivery for acks that repeat a step with other data. Without a limit, one user could
 /// fill the outcome log.
@@ -43,9 +43,25 @@ pub(crate) struct SettledData {
     pub is_target_missing: bool,
 }
 
+/// Whether a settled delivery has data. [`SettledData`] encodes this in `hash` and `step`.
+#[derive(PartialEq, Eq)]
+enum DataState {
+    Absent,
+    Present,
+    Deleted,
+}
+
 impl SettledData {
     /// No ack has a higher step, so no late answer is stored. The hash goes, because it would reveal a rating.
     const DELETED: (u32, u8) = (1, u8::MAX);
+
+    fn state(self) -> DataState {
+        match (self.hash, self.step) {
+            (0, _) => DataState::Absent,
+            SettledData::DELETED => DataState::Deleted,
+            _ => DataState::Present,
+        }
+    }
 
     /// Returns the facts that remain after the response was deleted.
     pub fn deleted(before: Option<SettledData>) -> SettledData {
@@ -111,7 +127,7 @@ impl Delivery {
 impl Settled {
     /// Returns whether the delivery's response was deleted.
     pub fn is_deleted(&self) -> bool {
-        self.data.is_some_and(|data| (data.hash, data.step) == SettledData::DELETED)
+        self.data.is_some_and(|data| data.state() == DataState::Deleted)
     }
 
     /// Returns whether this is the delivery's data.
@@ -121,7 +137,7 @@ impl Settled {
 
     /// Returns whether the delivery has data. Without details, which rule version 8 introduced, a finished step counts.
     pub fn has_answers(&self) -> bool {
-        self.data.map_or(self.state != State::Completed && self.step > 0, |data| data.hash != 0)
+        self.data.map_or(self.state != State::Completed && self.step > 0, |data| data.state() != DataState::Absent)
     }
 
     /// Returns whether the delivery has a stored response, which can make another a duplicate.
@@ -132,7 +148,7 @@ impl Settled {
     /// Returns the step of the delivery's data, or `None` if it has none. A record from before rule version 8 is assumed
     /// to have data.
     fn data_step(&self) -> Option<u8> {
-        self.data.map_or(Some(self.step), |data| (data.hash != 0).then_some(data.step))
+        self.data.map_or(Some(self.step), |data| (data.state() != DataState::Absent).then_some(data.step))
     }
 
     /// Takes over the data of the copy that a merge replaces with this record, if both copies share one response.
@@ -147,7 +163,7 @@ impl Settled {
         let campaign = campaigns.get(&self.id).filter(|campaign| campaign.keeps_user_state());
         let has_campaign =
             campaign.is_some_and(|campaign| self.campaign_delivery.is_none_or(|past| past.campaign_number == campaign.number));
-        let is_reset = self.reason == Some(Reason::Reset) && !(self.is_superseded() && version.superseded_record_takes_answers());
+        let is_reset = self.standing() == Standing::Reset || self.is_superseded() && !version.superseded_record_takes_answers();
         self.state != State::Completed && !is_reset && (has_campaign || !self.is_of_campaign)
     }
 }

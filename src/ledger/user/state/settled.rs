@@ -55,6 +55,16 @@ impl_extensible!(
     until 13: |record| record.data.is_none() && record.arm.is_none()
 );
 
+/// Whether a record can still keep its campaign from the user. The stored format encodes this in `reason` and `state`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Standing {
+    Current,
+    /// A request or a merge has replaced the record. It still confirms acks.
+    Superseded,
+    /// The delivery was withdrawn so that it can start again.
+    Reset,
+}
+
 /// The details of one settled delivery of a campaign to one user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct CampaignDelivery {
@@ -114,9 +124,21 @@ impl Settled {
         self.window == key.window && self.id == key.id && is_device
     }
 
-    /// Returns whether a request or a merge has marked the record as no longer blocking. A real reset withdraws.
+    pub fn standing(&self) -> Standing {
+        match (self.reason, self.state) {
+            (Some(Reason::Reset), State::Withdrawn) => Standing::Reset,
+            (Some(Reason::Reset), _) => Standing::Superseded,
+            _ => Standing::Current,
+        }
+    }
+
     pub fn is_superseded(&self) -> bool {
-        self.reason == Some(Reason::Reset) && self.state != State::Withdrawn
+        self.standing() == Standing::Superseded
+    }
+
+    /// Returns a copy that is no longer [`Standing::Current`].
+    pub fn voided(&self) -> Settled {
+        Settled { reason: Some(Reason::Reset), ..self.clone() }
     }
 
     /// Returns whether this device's ack or dismiss settled the delivery.
