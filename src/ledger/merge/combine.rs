@@ -1,4 +1,17 @@
 //! Decides which delivery or record stays when both IDs of a merge have the same engagement.
+//!
+//! The source's copy is compared with the target's, called `own`. A record is *final* if the delivery was completed,
+//! dismissed or withdrawn. The key of the copy that goes becomes an alias of the one that stays.
+//!
+//! | Source | Target | Stays | Rule |
+//! |---|---|---|---|
+//! | Record | Delivery | A final record, or else the delivery | [`record_meets_delivery`] |
+//! | Record | Record | A completion, then a dismissal, then the later one | [`record_meets_record`] |
+//! | Delivery | Spread | The spread, with the delivery's progress | [`delivery_meets_spread`] |
+//! | Delivery | Delivery | The more advanced one | [`delivery_meets_delivery`] |
+//! | Delivery | Record | A final record, or else the delivery | [`delivery_meets_record`] |
+//!
+//! As an exception, a delivery that the user has requested [`continues_beside`] a record.
 
 use super::{discarded_by_merge, spread};
 use crate::ledger::features::{requests, unfinished};
@@ -7,140 +20,172 @@ use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::outcome::Reason;
+use crate::ledger::user::state::buffer::ReplayBuffer;
 use crate::ledger::user::state::request::Origin;
 use crate::ledger::user::state::settled::{is_blocking, is_done, is_final};
 use crate::ledger::user::state::settled_records::SettledRecords;
 use crate::ledger::user::{Context, Delivery, Ending, Settled, User};
 
+/// What remains to be done with the source's copy after a rule.
+#[derive(PartialEq, Eq)]
+enum Next {
+    Store,
+    Nothing,
+    /// Compare it with the target's next copy, if there is one.
+    Compare,
+}
+
 /// Receives a record. A delivery that settled under the source also counts as settled for the target.
 pub(super) fn receive_record(user: &mut User, context: &mut Context<'_>, mut record: Settled) {
     context.reserve_window_id(record.window);
-    record.sequence = sequence_of(user, &record.id, record.window);
-    if mutant!(MergedAsksAgain) {
-        return;
+    let mut next = Next::Compare;
+    while next == Next::Compare {
+        record.sequence = sequence_of(user, &record.id, record.window);
+        next = if mutant!(MergedAsksAgain) { Next::Nothing } else { compare_record(user, context, &mut record) };
     }
-    if !is_blocking(context, &record) {
-        return keep_record(user, context, &record);
+    if next == Next::Store {
+        keep_record(user, context, record);
     }
-    let (id, window) = (record.id.clone(), record.window);
-    spread::count_for_spread(user, context, &mut record);
-    let duplicate = user.buffer.position(|own| own.is_of(&id) && own.content.scope() == record.scope && own.device() == device_of(&record));
-    if let Some(index) = duplicate.filter(|index| !continues_beside(context, user.buffer.get(*index), &record)) {
-        let own = user.buffer.get(index).window;
-        if !is_final(context, &record) {
-            return user.add_record_alias(context, &record, own);
-        }
-        if user.buffer.get(index).is_requested && record.yields_to_request(context.campaigns) {
-            return keep_record(user, context, &record.superseded(context.at));
-        }
-        let own_copy = user.buffer.remove(index);
-        extend_record(context, &mut record, own_copy.closes_at);
-        let was_answered = record.has_response(context);
-        record.inherit_data(&own_copy.to_settled(&discarded_by_merge(), context));
-        let is_answered = if context.settings.version.merge_separates_records() { was_answered } else { record.has_answers() };
-        discard(user, context, &own_copy, is_answered);
-        user.add_key_alias(context, &id, own, window);
-        // A copy that a request began may have had a record beside it.
-        if own_copy.is_on_demand() {
-            return receive_record(user, context, record);
-        }
-    } else if let Some(own) = blocking_record(&user.settled, context, &id, record.scope, device_of(&record)) {
-        let repeats = |record: &Settled| {
-            record.campaign_delivery.is_some() && !record.times.is_forever() && context.settings.version.repeats_from_answer(record.state)
-        };
-        let lasts_longer = match repeats(&record) && repeats(&own) {
-            true => record.times.settled_at > own.times.settled_at,
-            false => context.settings.version.merge_extends_records() && record.times.closes_at > own.times.closes_at,
-        };
-        if outranks(context, &own, &record) {
-            let mut extended = own.clone();
-            extend_record(context, &mut extended, record.times.closes_at);
-            user.remove_record(context, &own);
-            user.store_record(&extended, context);
-            return user.add_record_alias(context, &record, own.window);
-        }
-        if !is_done(record.state) || (is_done(own.state) && !lasts_longer && !outranks(context, &record, &own)) {
-            // The source's spread may be the one that continues, and must not reach this device again.
-            if record.scope == Scope::Device && context.settings.version.merge_keeps_device_records() {
-                keep_record(user, context, &record);
-            }
-            return user.add_record_alias(context, &record, own.window);
-        }
-        user.remove_record(context, &own);
-        extend_record(context, &mut record, own.times.closes_at);
-        record.inherit_data(&own);
-        user.add_record_alias(context, &own, window);
-    }
-    keep_record(user, context, &record);
 }
 
-/// Receives an open delivery. If both copies are open, the more advanced one stays. A final record takes precedence
-/// over an open copy, unless the user requested that copy and could do so again.
+fn compare_record(user: &mut User, context: &mut Context<'_>, record: &mut Settled) -> Next {
+    if !is_blocking(context, record) {
+        return Next::Store;
+    }
+    spread::count_for_spread(user, context, record);
+    let open = open_copy(&user.buffer, &record.id, record.scope, device_of(record));
+    if let Some(index) = open.filter(|index| !continues_beside(context, user.buffer.get(*index), record)) {
+        return record_meets_delivery(user, context, record, index);
+    }
+    let own = blocking_record(&user.settled, context, &record.id, record.scope, device_of(record));
+    own.map_or(Next::Store, |own| record_meets_record(user, context, record, own))
+}
+
+fn record_meets_delivery(user: &mut User, context: &mut Context<'_>, record: &mut Settled, index: usize) -> Next {
+    if !is_final(context, record) {
+        user.add_record_alias(context, record, user.buffer.get(index).window);
+        return Next::Nothing;
+    }
+    if user.buffer.get(index).is_requested && record.yields_to_request(context.campaigns) {
+        *record = record.superseded(context.at);
+        return Next::Store;
+    }
+    let own = user.buffer.remove(index);
+    extend_record(context, record, own.closes_at);
+    let was_answered = record.has_response(context);
+    record.inherit_data(&own.to_settled(&discarded_by_merge(), context));
+    let is_answered = if context.settings.version.merge_separates_records() { was_answered } else { record.has_answers() };
+    discard(user, context, &own, is_answered);
+    user.add_key_alias(context, &record.id, own.window, record.window);
+    // A copy that a request began may have had a record beside it.
+    if own.is_on_demand() { Next::Compare } else { Next::Store }
+}
+
+fn record_meets_record(user: &mut User, context: &mut Context<'_>, record: &mut Settled, mut own: Settled) -> Next {
+    if outranks(context, &own, record) {
+        user.remove_record(context, &own);
+        extend_record(context, &mut own, record.times.closes_at);
+        user.store_record(&own, context);
+    } else if is_done(record.state) && (!is_done(own.state) || outranks(context, record, &own) || lasts_longer(context, record, &own)) {
+        user.remove_record(context, &own);
+        extend_record(context, record, own.times.closes_at);
+        record.inherit_data(&own);
+        user.add_record_alias(context, &own, record.window);
+        return Next::Store;
+    } else if record.scope == Scope::Device && context.settings.version.merge_keeps_device_records() {
+        // The source's spread may be the one that continues, and must not reach this device again.
+        keep_record(user, context, record.clone());
+    }
+    user.add_record_alias(context, record, own.window);
+    Next::Nothing
+}
+
+/// Receives an open delivery.
 pub(super) fn receive_delivery(user: &mut User, context: &mut Context<'_>, mut delivery: Delivery) {
     context.reserve_window_id(delivery.window);
-    let (id, window, device) = (delivery.id(), delivery.window, delivery.device().cloned());
-    let scope = delivery.content.scope();
-    delivery.sequence = sequence_of(user, &id, window);
-    let keeps_progress = context.settings.version.merge_keeps_progress();
-    if device.is_some() && !delivery.is_overdue(context.at) {
-        spread::replace_expired_spread(user, context, &id, window);
+    let mut next = Next::Compare;
+    while next == Next::Compare {
+        delivery.sequence = sequence_of(user, &delivery.id(), delivery.window);
+        next = compare_delivery(user, context, &mut delivery);
     }
-    // If the target has a spread of this ID, that spread continues.
-    if let Some(spread) = user.spreads.iter().position(|spread| spread.is_of(&id)) {
-        let own = user.spreads[spread].window;
-        user.add_key_alias(context, &id, window, own);
-        if keeps_progress {
-            spread::receive_progress(user, context, spread, &delivery);
-        }
-        return user.report_ending(context, &delivery, &discarded_by_merge());
-    }
-    let duplicate = user.buffer.position(|own| own.is_of(&id) && own.content.scope() == scope && own.device() == device.as_ref());
-    if let Some(index) = duplicate {
-        let own = user.buffer.get(index).window;
-        let counts_once = context.settings.version.counts_person_once();
-        let progress = |copy: &Delivery| copy.progress(counts_once);
-        if progress(user.buffer.get(index)) >= progress(&delivery) {
-            user.buffer.get_mut(index).inherit_request(&delivery);
-            if keeps_progress {
-                user.buffer.get_mut(index).inherit_wait(&delivery);
-            }
-            if delivery.is_target_missing {
-                user.buffer.get_mut(index).report_missing(context, delivery.step + 1);
-            }
-            user.add_key_alias(context, &id, window, own);
-            return discard(user, context, &delivery, user.buffer.get(index).data().is_some());
-        }
-        let own_copy = user.buffer.remove(index);
-        if keeps_progress && own_copy.holders().is_empty() {
-            delivery.inherit_wait(&own_copy);
-        }
-        delivery.inherit_request(&own_copy);
-        discard(user, context, &own_copy, delivery.data().is_some());
-        user.add_key_alias(context, &id, own, window);
-    } else if let Some(own) = blocking_record(&user.settled, context, &id, scope, device.as_ref())
-        && !user.settled.of(&id).filter(|own| is_blocking(context, own)).all(|own| continues_beside(context, &delivery, &own))
-    {
-        if !context.settings.version.requests_lapse() && delivery.is_requested && own.yields_to_request(context.campaigns) {
-            requests::supersede(user, context, &own);
-            return receive_delivery(user, context, delivery);
-        }
-        if is_final(context, &own) {
-            spread::extend_stored_record(user, context, &own, delivery.closes_at);
-            user.add_key_alias(context, &id, window, own.window);
-            return discard(user, context, &delivery, own.has_response(context));
-        }
-        user.remove_record(context, &own);
-        user.add_record_alias(context, &own, window);
-        // Earlier merges may have left the device with more than one record.
-        if device.is_some() && context.settings.version.merge_keeps_device_records() {
-            return receive_delivery(user, context, delivery);
+    if next == Next::Store {
+        match user.reserve_record(context) {
+            Ok(()) => user.insert_or_drop(context, delivery, context.settings.merged_buffer()),
+            // Without room for a record, the delivery could not be deduplicated later.
+            Err(_) => user.report_ending(context, &delivery, &Ending::because(State::Dropped, Reason::BufferFull)),
         }
     }
-    // Without room for a record, the delivery could not be deduplicated later.
-    if user.reserve_record(context).is_err() {
-        return user.report_ending(context, &delivery, &Ending::because(State::Dropped, Reason::BufferFull));
+}
+
+fn compare_delivery(user: &mut User, context: &mut Context<'_>, delivery: &mut Delivery) -> Next {
+    let (id, scope) = (delivery.id(), delivery.content.scope());
+    if delivery.device().is_some() && !delivery.is_overdue(context.at) {
+        spread::replace_expired_spread(user, context, &id, delivery.window);
     }
-    user.insert_or_drop(context, delivery, context.settings.merged_buffer());
+    if let Some(index) = user.spreads.iter().position(|own| own.is_of(&id)) {
+        return delivery_meets_spread(user, context, delivery, index);
+    }
+    if let Some(index) = open_copy(&user.buffer, &id, scope, delivery.device()) {
+        return delivery_meets_delivery(user, context, delivery, index);
+    }
+    let continues = user.settled.of(&id).filter(|own| is_blocking(context, own)).all(|own| continues_beside(context, delivery, &own));
+    let own = blocking_record(&user.settled, context, &id, scope, delivery.device()).filter(|_| !continues);
+    own.map_or(Next::Store, |own| delivery_meets_record(user, context, delivery, &own))
+}
+
+fn delivery_meets_spread(user: &mut User, context: &mut Context<'_>, delivery: &Delivery, index: usize) -> Next {
+    user.add_key_alias(context, &delivery.id(), delivery.window, user.spreads[index].window);
+    if context.settings.version.merge_keeps_progress() {
+        spread::receive_progress(user, context, index, delivery);
+    }
+    user.report_ending(context, delivery, &discarded_by_merge());
+    Next::Nothing
+}
+
+fn delivery_meets_delivery(user: &mut User, context: &mut Context<'_>, delivery: &mut Delivery, index: usize) -> Next {
+    let version = context.settings.version;
+    let own = user.buffer.get_mut(index);
+    if own.progress(version.counts_person_once()) >= delivery.progress(version.counts_person_once()) {
+        own.inherit_request(delivery);
+        if version.merge_keeps_progress() {
+            own.inherit_wait(delivery);
+        }
+        if delivery.is_target_missing {
+            own.report_missing(context, delivery.step + 1);
+        }
+        user.add_key_alias(context, &delivery.id(), delivery.window, user.buffer.get(index).window);
+        discard(user, context, delivery, user.buffer.get(index).data().is_some());
+        return Next::Nothing;
+    }
+    let own = user.buffer.remove(index);
+    if version.merge_keeps_progress() && own.holders().is_empty() {
+        delivery.inherit_wait(&own);
+    }
+    delivery.inherit_request(&own);
+    discard(user, context, &own, delivery.data().is_some());
+    user.add_key_alias(context, &own.id(), own.window, delivery.window);
+    Next::Store
+}
+
+fn delivery_meets_record(user: &mut User, context: &mut Context<'_>, delivery: &Delivery, own: &Settled) -> Next {
+    if !context.settings.version.requests_lapse() && delivery.is_requested && own.yields_to_request(context.campaigns) {
+        requests::supersede(user, context, own);
+        return Next::Compare;
+    }
+    if is_final(context, own) {
+        spread::extend_stored_record(user, context, own, delivery.closes_at);
+        user.add_key_alias(context, &own.id, delivery.window, own.window);
+        discard(user, context, delivery, own.has_response(context));
+        return Next::Nothing;
+    }
+    user.remove_record(context, own);
+    user.add_record_alias(context, own, delivery.window);
+    // Earlier merges may have left the device with more than one record.
+    if delivery.device().is_some() && context.settings.version.merge_keeps_device_records() { Next::Compare } else { Next::Store }
+}
+
+fn open_copy(buffer: &ReplayBuffer, id: &EngagementId, scope: Scope, device: Option<&DeviceId>) -> Option<usize> {
+    buffer.position(|own| own.is_of(id) && own.content.scope() == scope && own.device() == device)
 }
 
 /// Ends the copy that a merge does not keep. A campaign's response is a duplicate only if another one counts.
@@ -172,18 +217,17 @@ pub(super) fn blocking_record(
     settled.of(id).find(|own| own.scope == scope && device_of(own) == device && is_blocking(context, own))
 }
 
-fn keep_record(user: &mut User, context: &mut Context<'_>, record: &Settled) {
+fn keep_record(user: &mut User, context: &mut Context<'_>, mut record: Settled) {
     // Two shards can issue the same window. A late answer to the record would then replace the other's response.
-    let is_taken = record.is_of_campaign && user.buffer.of(&record.id).any(|own| own.window == record.window);
-    if is_taken && context.settings.version.merge_separates_records() {
-        let window = WindowId(record.window.0 + 1);
-        context.reserve_window_id(window);
-        let separate = Settled { window, sequence: sequence_of(user, &record.id, window), ..record.clone() };
-        return keep_record(user, context, &separate);
+    let separates = record.is_of_campaign && context.settings.version.merge_separates_records();
+    while separates && user.buffer.of(&record.id).any(|own| own.window == record.window) {
+        record.window = WindowId(record.window.0 + 1);
+        context.reserve_window_id(record.window);
+        record.sequence = sequence_of(user, &record.id, record.window);
     }
     let is_known = user.settled.of(&record.id).any(|own| (own.window, &own.device) == (record.window, &record.device));
     if !is_known && user.reserve_record(context).is_ok() {
-        user.store_record(record, context);
+        user.store_record(&record, context);
     }
 }
 
@@ -207,6 +251,16 @@ fn continues_beside(context: &Context<'_>, delivery: &Delivery, record: &Settled
 fn outranks(context: &Context<'_>, record: &Settled, other: &Settled) -> bool {
     let applies = context.settings.version.completion_survives_merge() && record.campaign_delivery.is_some();
     applies && (record.state, other.state) == (State::Completed, State::Dismissed)
+}
+
+/// Returns whether `record` blocks redelivery for longer than `other`.
+fn lasts_longer(context: &Context<'_>, record: &Settled, other: &Settled) -> bool {
+    let version = context.settings.version;
+    let repeats = |own: &Settled| own.campaign_delivery.is_some() && !own.times.is_forever() && version.repeats_from_answer(own.state);
+    match repeats(record) && repeats(other) {
+        true => record.times.settled_at > other.times.settled_at,
+        false => version.merge_extends_records() && record.times.closes_at > other.times.closes_at,
+    }
 }
 
 /// Extends a record to block for as long as the copy that it replaces would have.
