@@ -4,9 +4,10 @@ use crate::ledger::audit::AuditEntry;
 use crate::ledger::capacity::Capacity;
 use crate::ledger::features::{deliveries, picker, requests, targeting, test_delivery, triggers};
 use crate::ledger::ledger::Ledger;
-use crate::ledger::model::command::{Ack, By, Command, Key};
+use crate::ledger::model::command::{Ack, Attach, By, Command, Key};
 use crate::ledger::model::effect::Effect;
-use crate::ledger::model::ids::UserId;
+use crate::ledger::model::engagement::Engagement;
+use crate::ledger::model::ids::{DeviceId, EngagementId, UserId};
 use crate::ledger::model::reply::{AckReply, AttachReply, ExceededLimit, ListReply, PublishReply, Reply, RequestReply, State, TrackReply};
 use crate::ledger::outcomes::outcome::{NoticeOutcome, OutcomeKind};
 use crate::ledger::outcomes::readers::Reader;
@@ -16,6 +17,27 @@ use crate::ledger::user::{Context, OutcomeSubject, User};
 impl Ledger {
     pub(crate) fn execute(&mut self, command: Command, effects: &mut Vec<Effect>) -> Reply {
         match command {
+            Command::Publish { user, engagement } => self.publish(&user, &engagement, effects),
+            Command::Attach { user, attach } => self.attach(&user, &attach, effects),
+            Command::Ack { user, by, ack } => self.ack(&user, &by, ack, effects),
+            Command::Dismiss { user, by, id, window } => self.ack(&user, &by, Ack::dismiss(Key { id, window }, None), effects),
+            Command::DismissWithData { user, by, key, data } => self.ack(&user, &by, Ack::dismiss(key, Some(data)), effects),
+            Command::Withdraw { user, id } => self.withdraw(&user, &id, effects),
+            Command::Reset { user, .. } if self.merging.contains(&user) => Reply::NotYet,
+            Command::Reset { user, id } => self.update_user(&user, effects, |user, context| user.reset(context, &id)),
+            Command::Detach { user, device, connection, departure } => {
+                self.update_user(&user, effects, |user, context| user.detach(context, &device, connection, departure))
+            }
+            Command::Visible { user, device, connection, visibility } => {
+                self.update_user(&user, effects, |user, context| user.set_visibility(context, &device, connection, visibility))
+            }
+            Command::SignOut { user, before } => self
+                .with_admitted_user(&user, effects, |user, context| user.sign_out(context, before))
+                .map_or(Reply::Full, |()| Reply::Done),
+            Command::List { user, campaign } => {
+                let reply = self.with_admitted_user(&user, effects, |user, context| deliveries::list(user, context, &campaign));
+                Reply::List(reply.unwrap_or(ListReply::Full))
+            }
             Command::Advance => self.advance(effects),
             Command::Takeover { settings, .. } => self.take_over(settings, effects),
             Command::RenewLeases => self.renew_leases(effects),
@@ -75,8 +97,7 @@ impl Ledger {
                 Reply::Done
             }
             Command::Defer { user, device, connection, defer } => {
-                self.with_user(&user, effects, |user, context| user.defer(context, &device, connection, &defer));
-                Reply::Done
+                self.update_user(&user, effects, |user, context| user.defer(context, &device, connection, &defer))
             }
             Command::SetAttributes { user, patch } => self.write_attributes(&user, effects, |user, context, capacity| {
                 Reply::Attributes(targeting::set_attributes(user, context, patch, capacity))
@@ -112,53 +133,75 @@ impl Ledger {
             Command::Merge { user, other, step } => {
                 Reply::Merge(self.reindexing_kept_ids(&user, |ledger| ledger.merge(&user, &other, &step, effects)))
             }
-            // A link that has followed a merge must find its delivery.
-            Command::Attach { ref user, .. }
-                if self.settings.version.has_links() && command.is_from_link() && self.waits_for_merge(user) =>
-            {
-                Reply::NotYet
-            }
-            Command::Publish { ref user, .. }
-            | Command::Attach { ref user, .. }
-            | Command::List { ref user, .. }
-            | Command::SignOut { ref user, .. } => {
-                let user = user.clone();
-                self.apply_creating_user(&user, command, effects)
-            }
-            Command::Ack { ref user, .. }
-            | Command::Dismiss { ref user, .. }
-            | Command::DismissWithData { ref user, .. }
-            | Command::Reset { ref user, .. }
-            | Command::Withdraw { ref user, .. }
-            | Command::Detach { ref user, .. }
-            | Command::Visible { ref user, .. } => {
-                let user = user.clone();
-                let expects_reply = !matches!(&command, Command::Detach { .. } | Command::Visible { .. });
-                // A message on one of the user's connections refers to a delivery that this ledger already has,
-                // unless it is a link's connection that has followed a merge.
-                let is_posted = !matches!(
-                    &command,
-                    Command::Ack { by, .. } | Command::Dismiss { by, .. } | Command::DismissWithData { by, .. } if by.connection.is_some()
-                );
-                let is_link = self.settings.version.has_links() && command.is_from_link();
-                let may_arrive_by_merge = expects_reply && (is_posted || is_link) && self.merging.contains(&user);
-                let is_withdraw =
-                    may_arrive_by_merge && matches!(command, Command::Withdraw { .. }) && self.settings.version.withdraw_waits_for_merge();
-                // A withdrawal must also end a copy that a merge has yet to transfer. The wait is limited, so that an
-                // unresponsive source shard cannot keep a delivery on screen for long.
-                let waits = is_withdraw && self.waits_for_merge(&user);
-                if waits || may_arrive_by_merge && matches!(command, Command::Reset { .. }) {
-                    return Reply::NotYet;
-                }
-                match self.apply_to_known(&user, command, effects) {
-                    // The merge may not have transferred the delivery yet.
-                    Reply::Ack(AckReply::Unknown { .. }) | Reply::Withdraw(None) if may_arrive_by_merge => Reply::NotYet,
-                    // An incoming open copy would replace this one.
-                    Reply::Withdraw(Some(end)) if is_withdraw && matches!(end.state, State::Expired | State::Dropped) => Reply::NotYet,
-                    reply => reply,
-                }
-            }
         }
+    }
+
+    fn publish(&mut self, id: &UserId, engagement: &Engagement, effects: &mut Vec<Effect>) -> Reply {
+        let reply = self.with_admitted_user(id, effects, |user, context| match user.must_wait_for_merge(context, engagement) {
+            true => Reply::NotYet,
+            false => Reply::Publish(user.publish(context, engagement)),
+        });
+        reply.unwrap_or(Reply::Publish(PublishReply::Full(ExceededLimit::Ledger)))
+    }
+
+    fn attach(&mut self, id: &UserId, attach: &Attach, effects: &mut Vec<Effect>) -> Reply {
+        // A link that has followed a merge must find its delivery.
+        if self.is_link(&attach.device) && self.waits_for_merge(id) {
+            return Reply::NotYet;
+        }
+        if attach.is_visitor && !self.admits_visitor(id, Some(&attach.device)) {
+            return Reply::Attach(AttachReply::Full);
+        }
+        Reply::Attach(self.with_admitted_user(id, effects, |user, context| user.attach(context, attach)).unwrap_or(AttachReply::Full))
+    }
+
+    fn ack(&mut self, id: &UserId, by: &By, ack: Ack, effects: &mut Vec<Effect>) -> Reply {
+        // An ack on one of the user's connections refers to a delivery that this ledger already has, unless it is a
+        // link's connection that has followed a merge.
+        let may_arrive_by_merge = self.merging.contains(id) && (by.connection.is_none() || self.is_link(&by.device));
+        match self.with_user(id, effects, |user, context| user.ack(context, by, &ack)) {
+            None | Some(AckReply::Unknown { .. }) if may_arrive_by_merge => Reply::NotYet,
+            reply => Reply::Ack(reply.unwrap_or(AckReply::Unknown { id: ack.id, window: ack.window })),
+        }
+    }
+
+    fn withdraw(&mut self, id: &UserId, engagement: &EngagementId, effects: &mut Vec<Effect>) -> Reply {
+        let is_merging = self.merging.contains(id);
+        // A withdrawal must also end a copy that a merge has yet to transfer. The wait is limited, so that an
+        // unresponsive source shard cannot keep a delivery on screen for long.
+        let may_wait = is_merging && self.settings.version.withdraw_waits_for_merge();
+        if may_wait && self.waits_for_merge(id) {
+            return Reply::NotYet;
+        }
+        match self.with_user(id, effects, |user, context| user.withdraw(context, engagement)).flatten() {
+            None if is_merging => Reply::NotYet,
+            // An incoming open copy would replace this one.
+            Some(end) if may_wait && matches!(end.state, State::Expired | State::Dropped) => Reply::NotYet,
+            end => Reply::Withdraw(end),
+        }
+    }
+
+    /// Applies a command that has no result, and no effect on an unknown user.
+    fn update_user(&mut self, id: &UserId, effects: &mut Vec<Effect>, change: impl FnOnce(&mut User, &mut Context<'_>)) -> Reply {
+        self.with_user(id, effects, change);
+        Reply::Done
+    }
+
+    /// Like [`Ledger::with_user`], but creates an unknown user. Returns `None` if the ledger is too full for that.
+    fn with_admitted_user<R>(
+        &mut self,
+        id: &UserId,
+        effects: &mut Vec<Effect>,
+        change: impl FnOnce(&mut User, &mut Context<'_>) -> R,
+    ) -> Option<R> {
+        if self.has_room_for_user() {
+            self.users.get_or_insert(id);
+        }
+        self.with_user(id, effects, change)
+    }
+
+    fn is_link(&self, device: &DeviceId) -> bool {
+        self.settings.version.has_links() && device.link_campaign().is_some()
     }
 
     fn waits_for_merge(&self, id: &UserId) -> bool {
@@ -176,76 +219,5 @@ impl Ledger {
         // An import creates users faster than `Advance` packs them.
         self.expiry.follow(self.users.pack_user(id));
         reply
-    }
-
-    /// Applies a command that creates the user if necessary.
-    fn apply_creating_user(&mut self, id: &UserId, command: Command, effects: &mut Vec<Effect>) -> Reply {
-        let is_full = !self.has_room_for_user() && self.users.hot(id).is_none();
-        match command {
-            Command::Publish { .. } if is_full => Reply::Publish(PublishReply::Full(ExceededLimit::Ledger)),
-            Command::Publish { engagement, .. } => {
-                self.users.get_or_insert(id);
-                let publish = |user: &mut User, context: &mut Context<'_>| match user.must_wait_for_merge(context, &engagement) {
-                    true => Reply::NotYet,
-                    false => Reply::Publish(user.publish(context, &engagement)),
-                };
-                self.with_user(id, effects, publish).expect("the user was just inserted")
-            }
-            Command::Attach { .. } if is_full => Reply::Attach(AttachReply::Full),
-            Command::Attach { attach, .. } if attach.is_visitor && !self.admits_visitor(id, Some(&attach.device)) => {
-                Reply::Attach(AttachReply::Full)
-            }
-            Command::Attach { attach, .. } => {
-                self.users.get_or_insert(id);
-                let reply = self.with_user(id, effects, |user, context| user.attach(context, &attach));
-                Reply::Attach(reply.expect("the user was just inserted"))
-            }
-            Command::List { .. } if is_full => Reply::List(ListReply::Full),
-            Command::List { campaign, .. } => {
-                self.users.get_or_insert(id);
-                let reply = self.with_user(id, effects, |user, context| deliveries::list(user, context, &campaign));
-                Reply::List(reply.expect("the user was just inserted"))
-            }
-            Command::SignOut { .. } if is_full => Reply::Full,
-            Command::SignOut { before, .. } => {
-                self.users.get_or_insert(id);
-                self.with_user(id, effects, |user, context| user.sign_out(context, before));
-                Reply::Done
-            }
-            _ => unreachable!("`execute` dispatches all other commands elsewhere"),
-        }
-    }
-
-    /// Applies a command that has no effect on an unknown user.
-    fn apply_to_known(&mut self, id: &UserId, command: Command, effects: &mut Vec<Effect>) -> Reply {
-        match command {
-            Command::Ack { by, ack, .. } => self.ack(id, &by, ack, effects),
-            Command::Dismiss { by, id: engagement, window, .. } => {
-                self.ack(id, &by, Ack::dismiss(Key { id: engagement, window }, None), effects)
-            }
-            Command::DismissWithData { by, key, data, .. } => self.ack(id, &by, Ack::dismiss(key, Some(data)), effects),
-            Command::Reset { id: engagement, .. } => {
-                self.with_user(id, effects, |user, context| user.reset(context, &engagement));
-                Reply::Done
-            }
-            Command::Withdraw { id: engagement, .. } => {
-                let reply = self.with_user(id, effects, |user, context| user.withdraw(context, &engagement));
-                Reply::Withdraw(reply.flatten())
-            }
-            Command::Detach { device, connection, departure, .. } => {
-                self.with_user(id, effects, |user, context| user.detach(context, &device, connection, departure));
-                Reply::Done
-            }
-            Command::Visible { device, connection, visibility, .. } => {
-                self.with_user(id, effects, |user, context| user.set_visibility(context, &device, connection, visibility));
-                Reply::Done
-            }
-            _ => unreachable!("`execute` dispatches all other commands elsewhere"),
-        }
-    }
-
-    fn ack(&mut self, id: &UserId, by: &By, ack: Ack, effects: &mut Vec<Effect>) -> Reply {
-        let reply = self.with_user(id, effects, |user, context| user.ack(context, by, &ack));
-        Reply::Ack(reply.unwrap_or(AckReply::Unknown { id: ack.id, window: ack.window }))
     }
 }

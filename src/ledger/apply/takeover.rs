@@ -1,6 +1,5 @@
 //! Applies a change of the leader, the settings or the rule version.
 
-use crate::ledger::campaign::Change;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::command::Command;
 use crate::ledger::model::effect::Effect;
@@ -43,65 +42,10 @@ impl Ledger {
         Reply::Done
     }
 
-    /// Returns whether a command should not wait for the upgrade delay: an erasure or a deletion, which is complete only
-    /// under the newest rules, or the save of a campaign, which must mean what this release documents.
-    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
+    /// Returns whether a command should not wait for the upgrade delay. The copy of an edit does not wait either.
     pub(crate) fn needs_newest_rules(&self, command: &Command) -> bool {
-        match command {
-            Command::Forget { .. } | Command::ChangeCampaign { change: Change::Edit(_), .. } => true,
-            // Retention must not end the rollback window without an operator.
-            Command::DeleteResponses { expiry, .. } => expiry.is_none(),
-            Command::CopyCampaign(campaign) => {
-                self.campaigns.by_number(campaign.number).is_none_or(|known| known.revision < campaign.revision)
-            }
-            Command::ChangeCampaign {
-                change:
-                    Change::Put(_)
-                    | Change::Pause(_)
-                    | Change::TakeBack
-                    | Change::Reached { .. }
-                    | Change::End
-                    | Change::Replace(_)
-                    | Change::Archive { .. }
-                    | Change::Winner(_)
-                    | Change::Filled { .. },
-                ..
-            }
-            | Command::Publish { .. }
-            | Command::Attach { .. }
-            | Command::Detach { .. }
-            | Command::Visible { .. }
-            | Command::Ack { .. }
-            | Command::Dismiss { .. }
-            | Command::Withdraw { .. }
-            | Command::Notice { .. }
-            | Command::Advance
-            | Command::Takeover { .. }
-            | Command::RenewLeases
-            | Command::Upgrade { .. }
-            | Command::DismissWithData { .. }
-            | Command::Reader { .. }
-            | Command::Reset { .. }
-            | Command::Note { .. }
-            | Command::DropCampaign { .. }
-            | Command::List { .. }
-            | Command::SignOut { .. }
-            | Command::Merge { .. }
-            | Command::ResponseStore { .. }
-            | Command::Defer { .. }
-            | Command::SetAttributes { .. }
-            | Command::Track { .. }
-            | Command::Test { .. }
-            | Command::Audit(_)
-            | Command::Identify { .. }
-            | Command::StartPicker { .. }
-            | Command::WithdrawPicker { .. }
-            | Command::TestVariant { .. }
-            | Command::SaveTeamSettings { .. }
-            | Command::CopyTeamSettings(_)
-            | Command::Request { .. }
-            | Command::VisitorResponses { .. } => false,
-        }
+        let Command::CopyCampaign(campaign) = command else { return command.needs_newest_rules() };
+        self.campaigns.by_number(campaign.number).is_none_or(|known| known.revision < campaign.revision)
     }
 
     /// Installs new settings without lowering the rule version.

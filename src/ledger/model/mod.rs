@@ -5,6 +5,7 @@
 //! `content` packs an engagement for its deliveries, and `extensible` adds stored fields without breaking older versions.
 
 pub mod command;
+mod classification;
 pub mod effect;
 pub mod reply;
 pub mod engagement;

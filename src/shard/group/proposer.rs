@@ -19,7 +19,6 @@ use super::in_flight::{InFlight, OwnResult, Waiter};
 use super::queue::{Queue, Queued};
 use crate::interfaces::peers::Peers;
 use crate::interfaces::{EffectSink, ProposeError};
-use crate::ledger::campaign::Change;
 use crate::ledger::features::writes::Identify;
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::engagement::Engagement;
@@ -468,10 +467,9 @@ impl Proposer {
             self.is_upgrading = false;
             return None;
         }
-        let is_needed = |command: &Command| command.version() > version && !is_upgrade_optional(command, version);
         self.is_upgrading |= self.parts.ledger.read(|ledger| waiting.iter().any(|queued| ledger.needs_newest_rules(&queued.command)));
         self.is_upgrading |= newest.stores_responses() && self.parts.ledger.read(Ledger::may_evict_answers);
-        self.is_upgrading |= is_delay_over || waiting.iter().any(|queued| is_needed(&queued.command));
+        self.is_upgrading |= is_delay_over || waiting.iter().any(|queued| queued.command.needs_upgrade_from(version));
         self.is_upgrading.then_some(newest)
     }
 
@@ -598,67 +596,6 @@ async fn until(moment: Option<Instant>) {
     match moment {
         Some(moment) => tokio::time::sleep(moment.saturating_duration_since(clock::monotonic())).await,
         None => std::future::pending().await,
-    }
-}
-
-/// Returns whether a ledger with rule version `version` can do without the newer parts of the command.
-#[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
-fn is_upgrade_optional(command: &Command, version: Version) -> bool {
-    // The newer fields of these commands (waiting time, token issue time, revision) are optional and do not justify an
-    // upgrade. Neither does a `Defer` with its report of a missing target, or an audit entry, because draining or
-    // backing up a node must not prevent a rollback.
-    match command {
-        // Without its context, a device would count as a browser until it reconnects.
-        Command::Attach { attach, .. } => attach.context.is_default(),
-        // Rule version 1 would lose the data of a dismiss.
-        Command::Ack { ack, .. } => !ack.is_dismiss || ack.data.is_none() || version >= Version::EXTENDED_COMMANDS,
-        // Analytics SDKs send their times unasked, so their ordinary traffic must not prevent a rollback.
-        Command::Identify { .. } | Command::Track { .. } => version >= Version::TARGETING,
-        // The campaign still ends, and it is filled after the upgrade.
-        Command::ChangeCampaign { change: Change::Filled { .. }, .. } => true,
-        Command::Dismiss { .. } | Command::Defer { .. } | Command::Audit(_) | Command::VisitorResponses { .. } => true,
-        Command::ChangeCampaign {
-            change:
-                Change::Put(_)
-                | Change::Pause(_)
-                | Change::TakeBack
-                | Change::Reached { .. }
-                | Change::End
-                | Change::Replace(_)
-                | Change::Edit(_)
-                | Change::Archive { .. }
-                | Change::Winner(_),
-            ..
-        }
-        | Command::Publish { .. }
-        | Command::Detach { .. }
-        | Command::Visible { .. }
-        | Command::Withdraw { .. }
-        | Command::Forget { .. }
-        | Command::Notice { .. }
-        | Command::Advance
-        | Command::Takeover { .. }
-        | Command::RenewLeases
-        | Command::Upgrade { .. }
-        | Command::DismissWithData { .. }
-        | Command::Reader { .. }
-        | Command::Reset { .. }
-        | Command::Note { .. }
-        | Command::CopyCampaign(_)
-        | Command::DropCampaign { .. }
-        | Command::List { .. }
-        | Command::SignOut { .. }
-        | Command::Merge { .. }
-        | Command::ResponseStore { .. }
-        | Command::SetAttributes { .. }
-        | Command::Test { .. }
-        | Command::StartPicker { .. }
-        | Command::WithdrawPicker { .. }
-        | Command::TestVariant { .. }
-        | Command::SaveTeamSettings { .. }
-        | Command::CopyTeamSettings(_)
-        | Command::DeleteResponses { .. }
-        | Command::Request { .. } => false,
     }
 }
 
