@@ -106,19 +106,7 @@ impl Ledger {
             Ok(command) => self.execute(command, &mut effects),
             Err(redirected) => Reply::Merged(redirected),
         });
-        for (campaign, may_have_answers) in self.campaigns.take_removed() {
-            self.change_responses(ResponseChange::DropCampaign(campaign.number));
-            self.history.remove_campaign(campaign.number);
-            if self.settings.version.deletes_exactly() {
-                self.schedule_cleanup();
-                if may_have_answers {
-                    self.keep_removed_campaign(&campaign);
-                }
-            }
-        }
-        if self.campaigns.take_has_withdrawn() {
-            self.schedule_cleanup();
-        }
+        self.free_ended_campaigns();
         self.storage_effects.has_erased |= self.storage_effects.responses.iter().any(|change| matches!(change, ResponseChange::Delete(..)));
         self.response_sequence += self.storage_effects.responses.len() as u64;
         self.storage_effects.evicted_outcomes = std::mem::take(&mut self.outcomes.evicted);

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crate::ledger::campaign::registry::Removal;
 use crate::ledger::campaign::revisions::{HistoryQuery, HistoryReply, REVISIONS_PER_REPLY, Revision};
 use crate::ledger::campaign::{Campaign, CampaignReply, CampaignSpec, Change};
 use crate::ledger::ledger::Ledger;
@@ -9,6 +10,7 @@ use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::reply::Reply;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
+use crate::ledger::responses::ResponseChange;
 use crate::ledger::responses::layouts::Layouts;
 
 impl Ledger {
@@ -95,6 +97,23 @@ impl Ledger {
                 let last = commands.iter().fold(Reply::Done, |_, command| scratch.apply(command.clone(), at).reply);
                 HistoryReply::DryRun(Box::new(last))
             }
+        }
+    }
+
+    /// Frees the data of the campaigns that the current command has removed or withdrawn.
+    pub(crate) fn free_ended_campaigns(&mut self) {
+        for Removal { campaign, may_have_answers } in self.campaigns.take_removed() {
+            self.change_responses(ResponseChange::DropCampaign(campaign.number));
+            self.history.remove_campaign(campaign.number);
+            if self.settings.version.deletes_exactly() {
+                self.schedule_cleanup();
+                if may_have_answers {
+                    self.keep_removed_campaign(&campaign);
+                }
+            }
+        }
+        if self.campaigns.take_has_withdrawn() {
+            self.schedule_cleanup();
         }
     }
 }

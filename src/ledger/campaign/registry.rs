@@ -75,7 +75,7 @@ pub(crate) struct Campaigns {
     /// Derived: the campaigns that a checklist's item requests, unless the checklist is withdrawn.
     pub(crate) in_checklists: BTreeSet<EngagementId>,
     /// The campaigns that the current command removed. Empty between commands.
-    removed: Vec<(Arc<Campaign>, bool)>,
+    removed: Vec<Removal>,
     /// Whether the current command ended, archived or deleted a campaign. False between commands.
     has_withdrawn: bool,
     /// Derived: the creation time of the oldest campaign that is not archived.
@@ -166,6 +166,13 @@ pub(crate) struct Due {
     pub ends_at: Option<LedgerTime>,
     /// False for a control, and for a variant that the campaign does not have.
     pub is_deliverable: bool,
+}
+
+/// A campaign that has just left the registry.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Removal {
+    pub campaign: Arc<Campaign>,
+    pub may_have_answers: bool,
 }
 
 impl Campaigns {
@@ -309,13 +316,13 @@ impl Campaigns {
             self.experiments.remove(&removed.snapshot.campaign.number);
             self.crossed.remove(&removed.snapshot.campaign.number);
             Arc::make_mut(&mut self.ids).remove(&removed.snapshot.campaign.number);
-            self.removed.push((removed.snapshot.campaign, may_have_answers));
+            self.removed.push(Removal { campaign: removed.snapshot.campaign, may_have_answers });
             self.recompute_derived();
         }
     }
 
-    /// Returns the campaigns removed since the last call, and whether each may have had answers on this shard.
-    pub fn take_removed(&mut self) -> Vec<(Arc<Campaign>, bool)> {
+    /// Returns the campaigns removed since the last call.
+    pub fn take_removed(&mut self) -> Vec<Removal> {
         std::mem::take(&mut self.removed)
     }
 

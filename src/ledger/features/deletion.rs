@@ -3,10 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::follow_up::{self, CampaignResult};
-use super::moves::take_moves_to;
+use super::moves;
 use super::participation::Participations;
 use crate::ledger::campaign::Campaign;
-use crate::ledger::model::ids::{UserId, WindowId};
+use crate::ledger::model::ids::WindowId;
 use crate::ledger::model::reply::State;
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::responses::deletion::{Deletion, Part};
@@ -125,11 +125,7 @@ pub(crate) fn delete_leftovers(user: &mut User, context: &Context<'_>, campaign:
                 unfinished.ticks.clear();
             }
         }
-        let is_last = |to: &&(UserId, WindowId)| own.moves.iter().all(|step| step.from != **to);
-        let mut ends = own.moves.iter().map(|step| &step.to).filter(is_last);
-        if let Some(end) = ends.find(|(id, own_window)| *own_window == window && (id != context.user) == is_merged).cloned() {
-            take_moves_to(&mut own.moves, &end);
-        }
+        moves::remove(&mut own.moves, |(id, own_window)| *own_window == window && (id != context.user) == is_merged);
     });
 }
 

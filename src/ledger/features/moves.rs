@@ -56,3 +56,11 @@ pub(crate) fn infer(user: &mut User, context: &Context<'_>) {
         }
     }
 }
+
+/// Removes the moves of the first response whose current location is selected.
+pub(super) fn remove(moves: &mut Vec<Move>, is_selected: impl Fn(&Location) -> bool) {
+    let mut current = moves.iter().map(|step| &step.to).filter(|to| moves.iter().all(|step| step.from != **to));
+    if let Some(location) = current.find(|location| is_selected(location)).cloned() {
+        take_moves_to(moves, &location);
+    }
+}
