@@ -5,9 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::model::extensible::impl_extensible;
-use super::model::time::{LedgerTime, Millis};
-use super::model::version::Version;
+use super::model::{LedgerTime, Millis, Version, impl_extensible};
 
 /// The number of entries that are kept. A new entry beyond it replaces the oldest.
 pub const AUDIT_ENTRIES_MAX: usize = 10_000;

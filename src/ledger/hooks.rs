@@ -6,12 +6,9 @@ use super::features::{
     cap, checklists, deliveries, experiments, follow_up, lapse, moves, recording, requests, rounds, targeting, test_delivery, triggers,
     unfinished, visitors,
 };
-use super::model::command::{Ack, Attach};
 use super::model::effect::Offer;
-use super::model::engagement::Payload;
-use super::model::ids::{DeviceId, EngagementId};
-use super::model::reply::{Confirm, State};
-use super::model::time::LedgerTime;
+use super::model::reply::Confirm;
+use super::model::{Ack, Attach, DeviceId, EngagementId, LedgerTime, Payload, State};
 use super::outcomes::outcome::Reason;
 use super::responses::{Cause, ResponseChange, ResponseKey};
 use super::user::ack::Progress;

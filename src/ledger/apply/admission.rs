@@ -3,7 +3,7 @@
 use crate::ledger::capacity::Capacity;
 use crate::ledger::features::visitors::visitor_bytes_max;
 use crate::ledger::ledger::Ledger;
-use crate::ledger::model::ids::{DeviceId, UserId};
+use crate::ledger::model::{DeviceId, UserId};
 use crate::ledger::user::User;
 use crate::ledger::user::state::{DELIVERY_BYTES, USER_BYTES};
 

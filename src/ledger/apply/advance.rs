@@ -2,10 +2,7 @@
 
 use crate::ledger::features::deliveries;
 use crate::ledger::ledger::Ledger;
-use crate::ledger::model::effect::Effect;
-use crate::ledger::model::ids::UserId;
-use crate::ledger::model::reply::Reply;
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{Effect, LedgerTime, Reply, UserId};
 use crate::ledger::storage::store::{KnownUser, Store};
 
 /// Maximum number of due users that one `Advance` processes.

@@ -6,10 +6,7 @@ use crate::ledger::campaign::registry::Removal;
 use crate::ledger::campaign::revisions::{HistoryQuery, HistoryReply, REVISIONS_PER_REPLY, Revision};
 use crate::ledger::campaign::{Campaign, CampaignReply, CampaignSpec, Change};
 use crate::ledger::ledger::Ledger;
-use crate::ledger::model::ids::EngagementId;
-use crate::ledger::model::reply::Reply;
-use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
+use crate::ledger::model::{EngagementId, LedgerTime, Reply, Version};
 use crate::ledger::responses::ResponseChange;
 use crate::ledger::responses::layouts::Layouts;
 

@@ -16,10 +16,7 @@ use crate::ledger::capacity::Capacity;
 use crate::ledger::features::deliveries;
 use crate::ledger::features::participation::Participation;
 use crate::ledger::ledger::Ledger;
-use crate::ledger::model::effect::Effect;
-use crate::ledger::model::ids::UserId;
-use crate::ledger::model::time::{LedgerTime, Millis};
-use crate::ledger::model::version::Version;
+use crate::ledger::model::{Effect, LedgerTime, Millis, UserId, Version};
 use crate::ledger::user::{Context, Settled, User};
 
 /// The wait before a scan. Acks that are in flight are still confirmed, and several deletions share one scan.

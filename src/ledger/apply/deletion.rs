@@ -3,9 +3,7 @@
 use crate::ledger::campaign::Campaign;
 use crate::ledger::features::deletion::{self, UserAnswers};
 use crate::ledger::ledger::Ledger;
-use crate::ledger::model::effect::Effect;
-use crate::ledger::model::reply::Reply;
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{Effect, LedgerTime, Reply};
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::responses::deletion::{Deletion, DeletionReply, Expiry, ExpiryProgress, Part, RemovedCampaign};
 use crate::ledger::responses::{ResponseChange, ResponseKey};

@@ -1,10 +1,8 @@
 //! The shard-wide part of erasing a user. `User::forget` erases the user's own state.
 
 use crate::ledger::ledger::{Ledger, UserTotals};
-use crate::ledger::model::command::{Command, Key};
-use crate::ledger::model::effect::Effect;
-use crate::ledger::model::ids::UserId;
-use crate::ledger::model::reply::{AckReply, AttachReply, Reply, TrackReply};
+use crate::ledger::model::reply::{AckReply, AttachReply, TrackReply};
+use crate::ledger::model::{Command, Effect, Key, Reply, UserId};
 use crate::ledger::responses::ResponseChange;
 use crate::ledger::storage::sign_outs::Revoked;
 use crate::ledger::user::User;

@@ -5,9 +5,8 @@ use crate::ledger::features::moves::take_moves_to;
 use crate::ledger::features::targeting;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::merge::{self, MergeStep, Stage};
-use crate::ledger::model::effect::Effect;
-use crate::ledger::model::ids::UserId;
 use crate::ledger::model::reply::MergeReply;
+use crate::ledger::model::{Effect, UserId};
 use crate::ledger::responses::{PendingDuplicate, ResponseChange, ResponseKey};
 use crate::ledger::user::User;
 

@@ -5,8 +5,7 @@
 
 use crate::ledger::ledger::Ledger;
 use crate::ledger::merge::Merged;
-use crate::ledger::model::command::{Command, Key};
-use crate::ledger::model::ids::UserId;
+use crate::ledger::model::{Command, Key, UserId};
 
 impl Ledger {
     /// Returns `Err` with a readdressed command if the user was merged into another ID, otherwise the command itself.

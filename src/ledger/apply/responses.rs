@@ -3,7 +3,7 @@
 use crate::ledger::campaign::registry::CatalogScope;
 use crate::ledger::features::recording;
 use crate::ledger::ledger::Ledger;
-use crate::ledger::model::ids::UserId;
+use crate::ledger::model::UserId;
 use crate::ledger::responses::import::Import;
 use crate::ledger::responses::{Cause, PendingDuplicate, ResponseChange};
 use crate::ledger::user::{Delivery, User};

@@ -1,12 +1,8 @@
 //! Applies a change of the leader, the settings or the rule version.
 
 use crate::ledger::ledger::Ledger;
-use crate::ledger::model::command::Command;
-use crate::ledger::model::effect::Effect;
-use crate::ledger::model::ids::UserId;
-use crate::ledger::model::limits::{HashKey, Settings};
-use crate::ledger::model::reply::Reply;
-use crate::ledger::model::time::Millis;
+use crate::ledger::model::limits::HashKey;
+use crate::ledger::model::{Command, Effect, Millis, Reply, Settings, UserId};
 use crate::ledger::storage::due_index::DueIndex;
 use crate::ledger::targeting::condition::Comparison;
 

@@ -6,8 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::encoding::EncodedAssignment;
 use super::experiment::{Arm, Goal};
-use crate::ledger::model::ids::WindowId;
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{LedgerTime, WindowId};
 
 /// A user's membership in an experiment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

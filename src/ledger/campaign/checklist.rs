@@ -1,8 +1,8 @@
 //! Reads the items of a checklist's payload. `features::checklists` ticks them.
 
 use super::Campaign;
-use crate::ledger::model::engagement::{CHECKLIST_KIND, Payload};
-use crate::ledger::model::ids::EngagementId;
+use crate::ledger::model::engagement::CHECKLIST_KIND;
+use crate::ledger::model::{EngagementId, Payload};
 
 /// One item of a checklist.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -5,11 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use serde::{Deserialize, Serialize};
 
 use super::registry::{Campaigns, CatalogScope, StoredCampaign};
-use crate::ledger::model::content::Content;
-use crate::ledger::model::extensible::impl_extensible;
-use crate::ledger::model::ids::{EngagementId, UserId};
-use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
+use crate::ledger::model::{Content, EngagementId, LedgerTime, UserId, Version, impl_extensible};
 use crate::ledger::responses::PendingDuplicate;
 use crate::ledger::responses::deletion::{ExpiryProgress, RemovedCampaign};
 use crate::ledger::responses::import::Collector;

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::assignment::{Assignment, Conversion, Crossed};
 use super::experiment::{Arm, Winner};
 use super::{Campaign, CampaignEnd, CampaignSpec};
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::LedgerTime;
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct EncodedCampaign {

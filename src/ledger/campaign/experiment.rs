@@ -10,11 +10,8 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use super::assignment::Assignment;
 use super::registry::Campaigns;
 use super::{Campaign, CampaignEnd};
-use crate::ledger::model::engagement::Payload;
-use crate::ledger::model::extensible::impl_extensible;
-use crate::ledger::model::ids::{EngagementId, EventName, UserId, VariantId};
-use crate::ledger::model::time::{LedgerTime, Millis};
-use crate::ledger::model::version::Version;
+use crate::ledger::model::ids::EventName;
+use crate::ledger::model::{EngagementId, LedgerTime, Millis, Payload, UserId, VariantId, Version, impl_extensible};
 use crate::ledger::targeting::condition::Condition;
 use crate::ledger::targeting::trigger::Trigger;
 

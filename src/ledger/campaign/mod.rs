@@ -15,19 +15,18 @@ pub mod revisions;
 pub mod team;
 pub mod totals;
 
-use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
 
 use self::encoding::EncodedCampaign;
 use self::experiment::{Variant, Winner};
 use self::options::{CampaignOptions, EncodedSpec};
 use self::registry::Moment;
 use self::revisions::Edit;
-use super::model::engagement::{Engagement, Payload, SettleOn};
-use super::model::ids::{EngagementId, VariantId};
-use super::model::time::LedgerTime;
-use super::model::version::Version;
+use super::model::engagement::SettleOn;
+use super::model::{Engagement, EngagementId, LedgerTime, Payload, VariantId, Version};
 use super::targeting::condition::Condition;
 use super::targeting::device::web_only;
 use super::targeting::trigger::Trigger;

@@ -5,10 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::experiment::{Goal, Variant};
 use super::{Audience, CampaignSpec, Reached};
-use crate::ledger::model::engagement::{Engagement, Payload};
-use crate::ledger::model::extensible::impl_extensible;
-use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
+use crate::ledger::model::{Engagement, LedgerTime, Payload, Version, impl_extensible};
 use crate::ledger::targeting::condition::Condition;
 use crate::ledger::targeting::trigger::Trigger;
 

@@ -7,12 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::registry::Campaigns;
 use super::{Campaign, CampaignSpec, Change};
-use crate::ledger::Command;
-use crate::ledger::model::extensible::impl_extensible;
-use crate::ledger::model::ids::EngagementId;
-use crate::ledger::model::reply::Reply;
-use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
+use crate::ledger::model::{Command, EngagementId, LedgerTime, Reply, Version, impl_extensible};
 use crate::ledger::responses::layouts::Layouts;
 use crate::ledger::responses::question_map::QuestionMap;
 

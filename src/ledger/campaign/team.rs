@@ -5,9 +5,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::registry::Campaigns;
-use crate::ledger::model::engagement::Payload;
-use crate::ledger::model::extensible::impl_extensible;
-use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::{LedgerTime, Millis, Payload, impl_extensible};
 
 /// The highest `max` of a cap.
 pub const CAP_MAX: u8 = 20;

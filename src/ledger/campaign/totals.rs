@@ -3,7 +3,7 @@
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::Reached;
-use crate::ledger::model::reply::State;
+use crate::ledger::model::State;
 
 /// A campaign's totals on one shard, or summed over shards. The counts are signed because a merge can move a delivery
 /// to another shard.

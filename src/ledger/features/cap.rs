@@ -6,9 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::campaign::team::CAP_MAX;
-use crate::ledger::model::content::Content;
-use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
+use crate::ledger::model::{Content, LedgerTime, Version};
 use crate::ledger::user::{Context, Delivery, User};
 
 /// When the user was last shown campaigns that count.

@@ -5,13 +5,9 @@
 
 use super::{eligibility, experiments, follow_up, requests, triggers, unfinished};
 use crate::ledger::campaign::registry::{Campaigns, Due, KNOWN_MAX, Listable};
-use crate::ledger::model::content::Content;
 use crate::ledger::model::effect::PersonalValues;
-use crate::ledger::model::ids::EngagementId;
-use crate::ledger::model::limits::Settings;
-use crate::ledger::model::reply::{ListReply, State};
-use crate::ledger::model::time::{LedgerTime, Millis};
-use crate::ledger::model::version::Version;
+use crate::ledger::model::reply::ListReply;
+use crate::ledger::model::{Content, EngagementId, LedgerTime, Millis, Settings, State, Version};
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 use crate::ledger::targeting::attributes::Attributes;
 use crate::ledger::user::state::buffer::ReplayBuffer;
@@ -137,7 +133,7 @@ pub(crate) fn join_campaigns(user: &mut User, context: &mut Context<'_>) {
 }
 
 /// Returns whether an open delivery, a record of this ID or the control group blocks the campaign.
-pub(crate) fn has_received(user: &User, campaigns: &Campaigns, at: LedgerTime, version: Version, id: &EngagementId) -> bool {
+fn has_received(user: &User, campaigns: &Campaigns, at: LedgerTime, version: Version, id: &EngagementId) -> bool {
     user.buffer.of(id).next().is_some() || !may_receive(user, campaigns, at, version, id)
 }
 

@@ -7,9 +7,7 @@
 use super::selection::Subject;
 use crate::ledger::campaign::Campaign;
 use crate::ledger::campaign::registry::{Campaigns, has_started};
-use crate::ledger::model::content::Content;
-use crate::ledger::model::effect::WithdrawReason;
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{Content, LedgerTime, WithdrawReason};
 use crate::ledger::user::state::buffer::ReplayBuffer;
 use crate::ledger::user::{Context, Delivery, User};
 

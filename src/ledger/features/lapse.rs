@@ -2,10 +2,7 @@
 
 use super::checklists;
 use super::requests::{self, DAY};
-use crate::ledger::model::effect::WithdrawReason;
-use crate::ledger::model::ids::DeviceId;
-use crate::ledger::model::reply::State;
-use crate::ledger::model::time::Millis;
+use crate::ledger::model::{DeviceId, Millis, State, WithdrawReason};
 use crate::ledger::user::state::request::{Origin, Request, Stage};
 use crate::ledger::user::state::settled::{Times, is_done};
 use crate::ledger::user::{Context, Delivery, Device, Settled, User};

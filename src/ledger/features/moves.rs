@@ -8,7 +8,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::participation::Participations;
-use crate::ledger::model::ids::{UserId, WindowId};
+use crate::ledger::model::{UserId, WindowId};
 use crate::ledger::user::{Context, User};
 
 /// A response's key within its campaign.

@@ -7,7 +7,7 @@ use super::follow_up::CampaignResult;
 use super::moves::Move;
 use super::unfinished::Unfinished;
 use crate::ledger::campaign::assignment::Assignment;
-use crate::ledger::model::extensible::impl_extensible;
+use crate::ledger::model::impl_extensible;
 
 /// The size counted for the allocation that points to the packed bytes.
 const POINTER_BYTES: usize = 16;

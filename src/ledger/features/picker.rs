@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use super::targeting::Targeting;
 use super::test_delivery;
-use crate::ledger::model::engagement::{Engagement, Payload, SettleOn};
-use crate::ledger::model::ids::{EngagementId, WindowId};
-use crate::ledger::model::reply::{ExceededLimit, State};
+use crate::ledger::model::engagement::SettleOn;
+use crate::ledger::model::reply::ExceededLimit;
+use crate::ledger::model::{Engagement, EngagementId, Payload, State, WindowId};
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::targeting::device::web_only;
 use crate::ledger::user::{Context, Delivery, Ending, User};

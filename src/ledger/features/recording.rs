@@ -1,9 +1,6 @@
 //! Decides when a delivery creates, updates or removes its response.
 
-use crate::ledger::model::command::Ack;
-use crate::ledger::model::engagement::Payload;
-use crate::ledger::model::ids::{EngagementId, WindowId};
-use crate::ledger::model::reply::State;
+use crate::ledger::model::{Ack, EngagementId, Payload, State, WindowId};
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::responses::{Cause, Response, ResponseChange, ResponseKey, ResponseRecord};
 use crate::ledger::targeting::attributes::Attributes;

@@ -10,10 +10,8 @@ use super::{deliveries, eligibility, follow_up, lapse, triggers};
 use crate::ledger::campaign::options::OnRequest;
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::campaign::{Campaign, CampaignState};
-use crate::ledger::model::command::Key;
-use crate::ledger::model::ids::{DeviceId, EngagementId};
-use crate::ledger::model::reply::{RequestReply, State};
-use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::reply::RequestReply;
+use crate::ledger::model::{DeviceId, EngagementId, Key, LedgerTime, Millis, State};
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::state::buffer::ReplayBuffer;
 use crate::ledger::user::state::request::{Origin, Stage};
@@ -128,7 +126,7 @@ pub(crate) fn records_in_force(settled: &SettledRecords, context: &Context<'_>, 
     settled.of(id).filter(|record| record.blocks_campaign(context.campaigns, context.at, context.settings.version))
 }
 
-pub(crate) fn is_in_force(settled: &SettledRecords, context: &Context<'_>, id: &EngagementId, state: State) -> bool {
+fn is_in_force(settled: &SettledRecords, context: &Context<'_>, id: &EngagementId, state: State) -> bool {
     records_in_force(settled, context, id).any(|record| record.state == state)
 }
 

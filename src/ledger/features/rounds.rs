@@ -2,10 +2,7 @@
 
 use super::cap;
 use crate::ledger::campaign::registry::Campaigns;
-use crate::ledger::model::ids::EngagementId;
-use crate::ledger::model::reply::State;
-use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
+use crate::ledger::model::{EngagementId, LedgerTime, State, Version};
 use crate::ledger::user::state::settled::{CampaignDelivery, Standing, Times};
 use crate::ledger::user::state::settled_records::SettledRecords;
 use crate::ledger::user::{Context, Delivery, Settled, User};

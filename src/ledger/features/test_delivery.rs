@@ -5,14 +5,9 @@
 
 use super::picker::{PickerView, is_picker};
 use crate::ledger::campaign::experiment::Arm;
-use crate::ledger::model::command::Key;
-use crate::ledger::model::content::Content;
-use crate::ledger::model::engagement::Engagement;
-use crate::ledger::model::ids::{DeviceId, EngagementId, VariantId};
 use crate::ledger::model::limits::{BufferLimits, Overflow};
-use crate::ledger::model::reply::{ExceededLimit, State, TestReply};
-use crate::ledger::model::time::Millis;
-use crate::ledger::model::version::Version;
+use crate::ledger::model::reply::{ExceededLimit, TestReply};
+use crate::ledger::model::{Content, DeviceId, Engagement, EngagementId, Key, Millis, State, VariantId, Version};
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::state::delivery::buffered_bytes;
 use crate::ledger::user::{Context, Delivery, Ending, Settled, Spread, User};

@@ -3,11 +3,8 @@
 //! Anyone can create visitors, so their state uses only the first half of a shard's limit, and expires.
 
 use super::deliveries;
-use crate::ledger::model::command::Ack;
-use crate::ledger::model::engagement::{Payload, SettleOn};
-use crate::ledger::model::limits::Settings;
-use crate::ledger::model::reply::State;
-use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::engagement::SettleOn;
+use crate::ledger::model::{Ack, LedgerTime, Millis, Payload, Settings, State};
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 use crate::ledger::user::state::profile::Profile;
 use crate::ledger::user::{Context, Delivery, Ending, OutcomeSubject, User};

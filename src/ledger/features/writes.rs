@@ -11,8 +11,7 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::targeting::Targeting;
-use crate::ledger::model::extensible::impl_extensible;
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{LedgerTime, impl_extensible};
 use crate::ledger::targeting::Identity;
 use crate::ledger::targeting::attributes::{AttributePatch, Attributes, Value, is_within_limits, json_bytes};
 

@@ -15,10 +15,7 @@
 
 use super::{discarded_by_merge, spread};
 use crate::ledger::features::{requests, unfinished};
-use crate::ledger::model::engagement::Scope;
-use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
-use crate::ledger::model::reply::State;
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{DeviceId, EngagementId, LedgerTime, Scope, State, WindowId};
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::state::buffer::ReplayBuffer;
 use crate::ledger::user::state::request::Origin;

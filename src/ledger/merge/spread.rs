@@ -2,10 +2,7 @@
 //! progress that it made under either ID.
 
 use super::{combine, discarded_by_merge};
-use crate::ledger::model::engagement::Scope;
-use crate::ledger::model::ids::{EngagementId, WindowId};
-use crate::ledger::model::reply::State;
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{EngagementId, LedgerTime, Scope, State, WindowId};
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 use crate::ledger::user::state::settled::{Times, is_blocking, is_final};
 use crate::ledger::user::{Context, Delivery, OutcomeSubject, Settled, Spread, User};

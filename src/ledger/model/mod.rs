@@ -18,3 +18,16 @@ pub mod view;
 pub mod window;
 pub(super) mod content;
 pub(crate) mod extensible;
+
+// The names that most of the ledger uses.
+pub(super) use self::command::{Ack, Attach, By, Command, Key};
+pub(super) use self::content::Content;
+pub(super) use self::effect::{Action, Effect, WithdrawReason};
+pub(super) use self::engagement::{Engagement, Payload, Scope};
+pub(super) use self::extensible::impl_extensible;
+pub(super) use self::ids::{ConnectionId, DeviceId, EngagementId, UserId, VariantId, WindowId};
+pub(super) use self::limits::Settings;
+pub(super) use self::reply::{Reply, State};
+pub(super) use self::time::{LedgerTime, Millis};
+pub(super) use self::version::Version;
+pub(super) use self::window::Window;

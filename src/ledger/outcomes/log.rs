@@ -3,19 +3,17 @@
 //! The newest outcomes are stored individually and older ones in packed segments. Retention is limited by age and size.
 //! Outcomes that a named reader has not read are retained past the age limit.
 
-use bytes::Bytes;
-use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
 use super::outcome::{CursorExpired, Outcome, OutcomeKind};
 use super::readers::Readers;
 use super::segment::{Segment, VisitorShare};
-use crate::ledger::model::ids::{EngagementId, UserId};
-use crate::ledger::model::limits::Settings;
-use crate::ledger::model::time::{LedgerTime, Millis};
-use crate::ledger::model::version::Version;
+use crate::ledger::model::{EngagementId, LedgerTime, Millis, Settings, UserId, Version};
 
 /// The number of outcomes in a full segment.
 const SEGMENT_LEN: usize = 1024;

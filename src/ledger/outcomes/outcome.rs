@@ -2,10 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::ledger::model::engagement::Payload;
-use crate::ledger::model::extensible::impl_extensible;
-use crate::ledger::model::ids::{DeviceId, EngagementId, UserId, VariantId, WindowId};
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{DeviceId, EngagementId, LedgerTime, Payload, UserId, VariantId, WindowId, impl_extensible};
 
 /// One event in the outcome feed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

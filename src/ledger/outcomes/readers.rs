@@ -1,11 +1,12 @@
 //! Named readers of the outcome feed. Each reports its position, and its unread outcomes are retained while it stays
 //! active.
 
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
+
 use crate::ledger::model::ids::ReaderName;
-use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::{LedgerTime, Millis};
 
 /// Maximum number of readers in a cluster.
 pub const READERS_MAX: usize = 64;

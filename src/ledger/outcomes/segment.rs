@@ -10,9 +10,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::dictionary::Dictionary;
 use super::outcome::{Outcome, OutcomeKind, Reason};
-use crate::ledger::model::engagement::Payload;
-use crate::ledger::model::ids::{DeviceId, EngagementId, UserId, VariantId, WindowId};
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{DeviceId, EngagementId, LedgerTime, Payload, UserId, VariantId, WindowId};
 
 /// A segment that claims a larger uncompressed size is corrupt.
 const UNPACKED_BYTES_MAX: usize = 16 * 1024 * 1024;

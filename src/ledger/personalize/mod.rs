@@ -10,11 +10,11 @@ use std::ops::Range;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value as Json;
-
-use super::model::effect::{Action, PersonalValues};
-use super::model::engagement::Payload;
-use super::targeting::attributes::{Scalar, Value};
 use strings::{Templates, Usage};
+
+use super::model::effect::PersonalValues;
+use super::model::{Action, Payload};
+use super::targeting::attributes::{Scalar, Value};
 
 /// Maximum number of placeholders in a payload, which limits the work per offer.
 const PLACEHOLDERS_MAX: usize = 200;

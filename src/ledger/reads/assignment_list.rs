@@ -2,8 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::ledger::model::ids::{UserId, VariantId};
-use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::{LedgerTime, Millis, UserId, VariantId};
 use crate::ledger::storage::snapshot::View;
 
 /// Maximum number of users that one page examines.

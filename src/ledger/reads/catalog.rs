@@ -10,8 +10,7 @@ use crate::ledger::campaign::registry::{CampaignView, StoredCampaign};
 use crate::ledger::campaign::totals::Totals;
 use crate::ledger::campaign::{Campaign, CampaignState};
 use crate::ledger::ledger::Ledger;
-use crate::ledger::model::ids::EngagementId;
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{EngagementId, LedgerTime};
 use crate::ledger::user::state::SETTLED_BYTES;
 
 /// A page ends with the definition that takes it past this size.

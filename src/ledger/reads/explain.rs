@@ -14,10 +14,8 @@ use crate::ledger::features::selection::{Criteria, Exclusion, Subject};
 use crate::ledger::features::triggers::Stage;
 use crate::ledger::features::{cap, deliveries, experiments};
 use crate::ledger::ledger::Ledger;
-use crate::ledger::model::ids::{EngagementId, UserId};
-use crate::ledger::model::reply::State;
-use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::view::Waits;
+use crate::ledger::model::{EngagementId, LedgerTime, Millis, State, UserId};
 use crate::ledger::targeting::number::Number;
 use crate::ledger::user::{Delivery, User};
 

@@ -6,8 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ledger::campaign::{Campaign, CampaignState};
 use crate::ledger::ledger::Ledger;
-use crate::ledger::model::ids::UserId;
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{LedgerTime, UserId};
 
 /// The claims of a link, with the ID that it has reached by following merges.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::sample::Population;
-use crate::ledger::model::ids::UserId;
+use crate::ledger::model::UserId;
 use crate::ledger::targeting::attributes::Scalar;
 use crate::ledger::user::User;
 use crate::ledger::user::state::profile::Profile;

@@ -5,8 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ledger::ledger::Ledger;
 use crate::ledger::merge::Stage;
-use crate::ledger::model::ids::{EngagementId, UserId};
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{EngagementId, LedgerTime, UserId};
 use crate::ledger::outcomes::log::OutcomeLog;
 use crate::ledger::outcomes::outcome::Outcome;
 

@@ -6,11 +6,8 @@ use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::features::selection::Subject;
 use crate::ledger::features::{cap, deliveries};
 use crate::ledger::ledger::Ledger;
-use crate::ledger::model::command::{Attach, Command, Greeting};
-use crate::ledger::model::ids::UserId;
-use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
-use crate::ledger::model::window::Window;
+use crate::ledger::model::command::Greeting;
+use crate::ledger::model::{Attach, Command, LedgerTime, UserId, Version, Window};
 use crate::ledger::storage::sign_outs::Revoked;
 use crate::ledger::user::{Delivery, User};
 
@@ -71,7 +68,7 @@ fn is_plain(user: &User, attach: &Attach, at: LedgerTime) -> bool {
 }
 
 /// Returns whether every delivery waits for its time, the cap or a request, and no device has one.
-pub(crate) fn has_nothing_to_show(user: &User, campaigns: &Campaigns, at: LedgerTime, version: Version) -> bool {
+fn has_nothing_to_show(user: &User, campaigns: &Campaigns, at: LedgerTime, version: Version) -> bool {
     let waits = |delivery: &Delivery| {
         delivery.is_waiting(at) || delivery.waits_for_request() || cap::wait(user, campaigns, delivery, at, version).is_some()
     };

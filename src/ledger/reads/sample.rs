@@ -14,9 +14,7 @@ use crate::ledger::campaign::registry::{Campaigns, Presence};
 use crate::ledger::features::cap;
 use crate::ledger::features::selection::{Criteria, Subject};
 use crate::ledger::ledger::Ledger;
-use crate::ledger::model::ids::{EngagementId, UserId};
-use crate::ledger::model::time::{LedgerTime, Millis};
-use crate::ledger::model::version::Version;
+use crate::ledger::model::{EngagementId, LedgerTime, Millis, UserId, Version};
 use crate::ledger::storage::store::Store;
 use crate::ledger::user::User;
 

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::ledger::model::ids::UserId;
-use crate::ledger::model::time::Millis;
+use crate::ledger::model::{Millis, UserId};
 use crate::ledger::storage::snapshot::View;
 
 /// Ranks a match: 0 if the ID starts with `part`, 1 if it contains it, `None` otherwise. `part` must be lower case.

@@ -3,12 +3,8 @@
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::features::cap;
 use crate::ledger::model::command::Visibility;
-use crate::ledger::model::content::Content;
-use crate::ledger::model::engagement::Scope;
-use crate::ledger::model::ids::EngagementId;
-use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
 use crate::ledger::model::view::{DeliveryView, DeviceView, OpenView, UserView, Waits};
+use crate::ledger::model::{Content, EngagementId, LedgerTime, Scope, Version};
 use crate::ledger::user::groups::GroupWait;
 use crate::ledger::user::{Delivery, Settled, Spread, User};
 

@@ -13,8 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Response, ResponseKey};
 use crate::ledger::model::engagement::hash_of;
-use crate::ledger::model::ids::{EngagementId, UserId};
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{EngagementId, LedgerTime, UserId};
 
 /// Maximum number of deletions in one command.
 pub const DELETIONS_MAX: usize = 64;

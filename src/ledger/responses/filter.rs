@@ -9,7 +9,7 @@ use super::question_map::QuestionMap;
 use super::summary::BY_VARIANT;
 use super::topics::BY_TOPIC;
 use super::{ResponseRecord, json};
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::LedgerTime;
 use crate::ledger::targeting::attributes::{Scalar, Value};
 use crate::ledger::targeting::condition::{Condition, Inputs};
 

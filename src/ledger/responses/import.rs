@@ -3,9 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Cause, Response, ResponseKey, ResponseRecord};
-use crate::ledger::model::ids::{EngagementId, UserId, WindowId};
-use crate::ledger::model::reply::State;
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{EngagementId, LedgerTime, State, UserId, WindowId};
 use crate::ledger::outcomes::log::OutcomeLog;
 use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind, Reason};
 

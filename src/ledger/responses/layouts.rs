@@ -9,10 +9,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::questions::{Question, list};
 use crate::ledger::campaign::{Campaign, CampaignSpec};
-use crate::ledger::model::engagement::Payload;
-use crate::ledger::model::extensible::impl_extensible;
-use crate::ledger::model::ids::VariantId;
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{LedgerTime, Payload, VariantId, impl_extensible};
 
 /// The number of distinct layouts that a campaign can keep, whatever their size.
 pub const LAYOUTS_MAX: usize = 64;

@@ -27,11 +27,7 @@ mod json;
 use serde::{Deserialize, Serialize};
 
 use self::import::Import;
-use super::model::engagement::Payload;
-use super::model::extensible::impl_extensible;
-use super::model::ids::{UserId, VariantId, WindowId};
-use super::model::reply::State;
-use super::model::time::LedgerTime;
+use super::model::{LedgerTime, Payload, State, UserId, VariantId, WindowId, impl_extensible};
 
 /// Identifies a response within a shard. Keys sort by campaign, then by user, then by delivery.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

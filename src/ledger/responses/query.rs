@@ -7,9 +7,7 @@ use super::questions::Question;
 use super::summary::{BY_LANGUAGE, Interval, SummarySpec, Tally};
 use super::topics::Topics;
 use super::{PendingDuplicate, Response, ResponseKey};
-use crate::ledger::model::ids::UserId;
-use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
+use crate::ledger::model::{LedgerTime, UserId, Version};
 
 /// A read of a shard's responses. `after` is the `next` of the previous reply, or `None` at the start.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -15,9 +15,7 @@ use super::json::{self, Text};
 use super::layouts::{Layout, Span};
 use super::questions::{Answer, Question, QuestionKind};
 use super::topics::Topics;
-use crate::ledger::model::extensible::impl_extensible;
-use crate::ledger::model::ids::VariantId;
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{LedgerTime, VariantId, impl_extensible};
 
 /// All questions that a campaign has had, and where the answers to each revision belong.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -10,7 +10,8 @@ use serde_json::value::RawValue;
 
 use super::json::{self, Text};
 use super::question_map::Answered;
-use crate::ledger::model::engagement::{CHECKLIST_KIND, Payload};
+use crate::ledger::model::Payload;
+use crate::ledger::model::engagement::CHECKLIST_KIND;
 use crate::ledger::targeting::attributes;
 
 /// One question of a survey, one item of a checklist, or the buttons of a message.

@@ -16,8 +16,7 @@ use super::query::TimeRange;
 use super::question_map::{Answered, Origin, QuestionMap};
 use super::questions::{Answer, QuestionKind, first_unanswered, is_language};
 use super::topics::BY_TOPIC;
-use crate::ledger::model::reply::State;
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{LedgerTime, State};
 
 /// Maximum number of attribute names that a summary lists.
 pub const ATTRIBUTES_MAX: usize = 100;

@@ -7,9 +7,7 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::snapshot::{DecodedUserExtension, UserExtension, append, encode};
-use crate::ledger::model::ids::UserId;
-use crate::ledger::model::time::{LedgerTime, Millis};
-use crate::ledger::model::version::Version;
+use crate::ledger::model::{LedgerTime, Millis, UserId, Version};
 use crate::ledger::user::User;
 
 /// Limits on a chunk, which keep the time to load one user at a few microseconds.

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::ledger::model::ids::UserId;
-use crate::ledger::model::time::{LedgerTime, NEVER};
+use crate::ledger::model::time::NEVER;
+use crate::ledger::model::{LedgerTime, UserId};
 
 /// An index of users by next due time. It contains hot users, and the earliest user of each cold chunk.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

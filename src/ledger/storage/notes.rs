@@ -2,10 +2,11 @@
 //!
 //! The ledger does not interpret them. A write is a compare-and-swap on the note's revision.
 
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-use crate::ledger::model::engagement::Payload;
+use serde::{Deserialize, Serialize};
+
+use crate::ledger::model::Payload;
 use crate::ledger::model::ids::NoteName;
 
 /// Maximum number of notes in a shard.

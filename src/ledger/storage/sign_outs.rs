@@ -6,9 +6,8 @@ use std::sync::Arc;
 use hmac::{Hmac, Mac};
 use sha2::Sha256;
 
-use crate::ledger::model::ids::UserId;
 use crate::ledger::model::limits::HashKey;
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{LedgerTime, UserId};
 use crate::ledger::user::state::profile::{SIGN_OUT_RETENTION, SignedOut};
 
 /// Approximate memory use of one entry in both maps.

@@ -13,8 +13,7 @@ use std::sync::Arc;
 
 use super::cold_users::{ColdUser, ColdUsers, first_due, split};
 use super::due_index::Dues;
-use crate::ledger::model::ids::UserId;
-use crate::ledger::model::time::Millis;
+use crate::ledger::model::{Millis, UserId};
 use crate::ledger::user::User;
 
 /// With a million users in a shard, copying one bucket takes tens of microseconds.

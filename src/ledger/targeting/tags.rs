@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::Payload;
 
 /// Maximum combined size of all keys and values.
 pub const TAGS_MAX_BYTES: usize = 1024;

@@ -8,9 +8,8 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use super::attributes::Attributes;
 use super::condition::{Comparison, Condition, Inputs};
-use crate::ledger::model::extensible::impl_extensible;
 use crate::ledger::model::ids::{EventId, EventName};
-use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::{LedgerTime, Millis, impl_extensible};
 
 /// The events after which a campaign is offered to a user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -5,10 +5,8 @@
 use super::answers::{report_correction, report_step, reported_data};
 use super::{Context, Delivery, Ending, OutcomeSubject, User};
 use crate::ledger::hooks;
-use crate::ledger::model::command::{Ack, By};
-use crate::ledger::model::effect::Action;
-use crate::ledger::model::ids::DeviceId;
-use crate::ledger::model::reply::{AckReply, Confirm, State};
+use crate::ledger::model::reply::{AckReply, Confirm};
+use crate::ledger::model::{Ack, Action, By, DeviceId, State};
 use crate::ledger::outcomes::outcome::OutcomeKind;
 
 /// What an ack has changed in an open delivery.

@@ -4,9 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::state::settled::is_final;
 use super::{Context, Settled, User};
-use crate::ledger::model::command::Key;
-use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{DeviceId, EngagementId, Key, LedgerTime, WindowId};
 
 /// Maps the key of a discarded copy, which devices may still use, to the window of the remaining copy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -9,11 +9,9 @@ use super::state::settled::{CampaignDelivery, Standing};
 use super::{Context, Delivery, OutcomeSubject, Settled, User};
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::hooks;
-use crate::ledger::model::command::Ack;
-use crate::ledger::model::engagement::{Payload, hash_of};
-use crate::ledger::model::ids::DeviceId;
-use crate::ledger::model::reply::{AckReply, Confirm, State};
-use crate::ledger::model::version::Version;
+use crate::ledger::model::engagement::hash_of;
+use crate::ledger::model::reply::{AckReply, Confirm};
+use crate::ledger::model::{Ack, DeviceId, Payload, State, Version};
 use crate::ledger::outcomes::outcome::OutcomeKind;
 
 /// Maximum number of outcomes per delivery for acks that repeat a step with other data. Without a limit, one user could

@@ -4,11 +4,10 @@
 
 use super::{Context, Device, User};
 use crate::ledger::hooks;
-use crate::ledger::model::command::{Attach, By, Greeting, Visibility};
-use crate::ledger::model::effect::{Action, CloseReason};
-use crate::ledger::model::ids::DeviceId;
+use crate::ledger::model::command::{Greeting, Visibility};
+use crate::ledger::model::effect::CloseReason;
 use crate::ledger::model::reply::{AckReply, AttachReply};
-use crate::ledger::model::window::Window;
+use crate::ledger::model::{Action, Attach, By, DeviceId, Window};
 
 /// How an attaching connection relates to what the ledger already knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

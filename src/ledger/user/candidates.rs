@@ -3,8 +3,7 @@
 use super::device_filter::DeviceFilter;
 use super::{Context, Delivery, Device, User};
 use crate::ledger::hooks;
-use crate::ledger::model::effect::WithdrawReason;
-use crate::ledger::model::ids::{ConnectionId, DeviceId};
+use crate::ledger::model::{ConnectionId, DeviceId, WithdrawReason};
 
 /// An attached device and its capacity for more offers.
 pub(crate) struct Candidate {

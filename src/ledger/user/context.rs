@@ -4,11 +4,9 @@ use super::Delivery;
 use crate::ledger::campaign::experiment::Arm;
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::model::content::RecentContents;
-use crate::ledger::model::effect::{Action, Effect, WithdrawReason};
-use crate::ledger::model::engagement::Payload;
-use crate::ledger::model::ids::{ConnectionId, DeviceId, EngagementId, UserId, WindowId};
-use crate::ledger::model::limits::Settings;
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{
+    Action, ConnectionId, DeviceId, Effect, EngagementId, LedgerTime, Payload, Settings, UserId, WindowId, WithdrawReason,
+};
 use crate::ledger::outcomes::log::OutcomeLog;
 use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind, Reason};
 use crate::ledger::responses::ResponseChange;

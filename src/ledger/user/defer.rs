@@ -7,8 +7,7 @@ use super::state::delivery::Deferral;
 use super::{Context, Delivery, User};
 use crate::ledger::hooks;
 use crate::ledger::model::command::Defer;
-use crate::ledger::model::effect::Action;
-use crate::ledger::model::ids::{ConnectionId, DeviceId};
+use crate::ledger::model::{Action, ConnectionId, DeviceId};
 
 impl User {
     /// Applies a request to defer or resume. Ignored unless the device is a holder and attached through `connection`.

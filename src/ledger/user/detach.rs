@@ -2,8 +2,7 @@
 
 use super::{Context, User};
 use crate::ledger::model::command::{Departure, Visibility};
-use crate::ledger::model::ids::{ConnectionId, DeviceId};
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{ConnectionId, DeviceId, LedgerTime};
 
 impl User {
     /// Handles the end of a connection. Ignored if the device has a newer connection.

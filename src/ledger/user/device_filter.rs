@@ -4,11 +4,8 @@ use super::state::device::Devices;
 use super::state::request::{Request, Stage};
 use super::{Context, Delivery, Device};
 use crate::ledger::campaign::registry::Campaigns;
-use crate::ledger::model::content::Content;
 use crate::ledger::model::engagement::CHECKLIST_KIND;
-use crate::ledger::model::ids::EngagementId;
-use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
+use crate::ledger::model::{Content, EngagementId, LedgerTime, Version};
 use crate::ledger::targeting::condition::{Comparison, Condition, Inputs};
 use crate::ledger::targeting::device::{DeviceContext, web_only};
 

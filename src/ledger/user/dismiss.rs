@@ -3,10 +3,8 @@
 use super::ack::confirm;
 use super::{Context, Ending, User};
 use crate::ledger::hooks;
-use crate::ledger::model::command::{Ack, By};
-use crate::ledger::model::effect::WithdrawReason;
-use crate::ledger::model::reply::{Confirm, State};
-use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::reply::Confirm;
+use crate::ledger::model::{Ack, By, LedgerTime, Millis, State, WithdrawReason};
 
 impl User {
     pub(super) fn dismiss(&mut self, context: &mut Context<'_>, index: usize, by: &By, ack: &Ack, step: u8) -> Confirm {

@@ -2,11 +2,8 @@
 
 use super::{Context, Delivery, Device, Ending, OutcomeSubject, User};
 use crate::ledger::hooks;
-use crate::ledger::model::effect::Action;
-use crate::ledger::model::ids::DeviceId;
-use crate::ledger::model::limits::Settings;
-use crate::ledger::model::reply::State;
-use crate::ledger::model::time::{LedgerTime, Millis, NEVER};
+use crate::ledger::model::time::NEVER;
+use crate::ledger::model::{Action, DeviceId, LedgerTime, Millis, Settings, State};
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 
 impl User {

@@ -2,7 +2,7 @@
 //! A requested delivery never waits for its group.
 
 use super::{Context, Delivery, User};
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::LedgerTime;
 
 /// Why a delivery's group holds it back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

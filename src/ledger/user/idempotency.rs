@@ -5,13 +5,7 @@
 
 use super::state::settled::REVISED;
 use super::{Context, Delivery, Settled, Spread, User};
-use crate::ledger::model::content::Content;
-use crate::ledger::model::engagement::{Engagement, Scope};
-use crate::ledger::model::ids::WindowId;
-use crate::ledger::model::limits::Settings;
-use crate::ledger::model::reply::State;
-use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::window::Window;
+use crate::ledger::model::{Content, Engagement, LedgerTime, Scope, Settings, State, Window, WindowId};
 
 /// An existing delivery with the same key as a publish.
 pub(crate) struct Duplicate {

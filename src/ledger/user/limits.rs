@@ -2,9 +2,9 @@
 
 use super::state::DELIVERY_BYTES;
 use super::{Context, Delivery, Ending, Spread, User};
-use crate::ledger::model::limits::{BufferLimits, FOREVER_MAX, Overflow, Settings};
-use crate::ledger::model::reply::{ExceededLimit, State};
-use crate::ledger::model::version::Version;
+use crate::ledger::model::limits::{BufferLimits, FOREVER_MAX, Overflow};
+use crate::ledger::model::reply::ExceededLimit;
+use crate::ledger::model::{Settings, State, Version};
 use crate::ledger::outcomes::outcome::Reason;
 
 impl User {

@@ -3,9 +3,7 @@
 use super::candidates::Candidate;
 use super::{Context, Delivery, Ending, OutcomeSubject, User};
 use crate::ledger::hooks;
-use crate::ledger::model::effect::Action;
-use crate::ledger::model::ids::DeviceId;
-use crate::ledger::model::reply::State;
+use crate::ledger::model::{Action, DeviceId, State};
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 
 impl User {

@@ -6,10 +6,8 @@ use super::device_filter::DeviceFilter;
 use super::idempotency::Duplicate;
 use super::state::delivery::buffered_bytes;
 use super::{Context, Delivery, OutcomeSubject, Settled, Spread, User};
-use crate::ledger::model::content::Content;
-use crate::ledger::model::engagement::{Engagement, Scope};
-use crate::ledger::model::reply::{PublishReply, State};
-use crate::ledger::model::window::Window;
+use crate::ledger::model::reply::PublishReply;
+use crate::ledger::model::{Content, Engagement, Scope, State, Window};
 use crate::ledger::outcomes::outcome::OutcomeKind;
 
 impl User {

@@ -5,10 +5,8 @@ use super::state::delivery::buffered_bytes;
 use super::{Context, Delivery, User};
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::hooks;
-use crate::ledger::model::content::Content;
-use crate::ledger::model::effect::Action;
-use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::reply::{ExceededLimit, PublishReply};
+use crate::ledger::model::{Action, Content, Engagement};
 
 impl User {
     /// Decides a publish of an existing key by its revision. Returns `None` if the caller must compare the content.

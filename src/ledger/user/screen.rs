@@ -7,10 +7,8 @@ use super::device_filter::DeviceFilter;
 use super::settle::withdraw_reason;
 use super::{Context, Delivery, Device, User};
 use crate::ledger::hooks;
-use crate::ledger::model::command::{Attach, Greeting, Key, Visibility};
-use crate::ledger::model::effect::{Action, WithdrawReason};
-use crate::ledger::model::ids::ConnectionId;
-use crate::ledger::model::reply::State;
+use crate::ledger::model::command::{Greeting, Visibility};
+use crate::ledger::model::{Action, Attach, ConnectionId, Key, State, WithdrawReason};
 
 /// The highest step of a delivery that was sent to a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

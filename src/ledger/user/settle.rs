@@ -4,9 +4,7 @@
 
 use super::{Context, Delivery, OutcomeSubject, Settled, User};
 use crate::ledger::hooks;
-use crate::ledger::model::command::By;
-use crate::ledger::model::effect::WithdrawReason;
-use crate::ledger::model::reply::State;
+use crate::ledger::model::{By, State, WithdrawReason};
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 
 impl User {

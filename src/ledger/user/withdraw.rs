@@ -4,9 +4,9 @@ use super::state::device::Devices;
 use super::state::profile::{Profile, SignedOut};
 use super::{Context, Ending, OutcomeSubject, User};
 use crate::ledger::hooks;
-use crate::ledger::model::effect::{Action, CloseReason};
-use crate::ledger::model::ids::EngagementId;
-use crate::ledger::model::reply::{EndState, State};
+use crate::ledger::model::effect::CloseReason;
+use crate::ledger::model::reply::EndState;
+use crate::ledger::model::{Action, EngagementId, State};
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 
 impl User {

@@ -3,9 +3,7 @@
 use serde_json::json;
 
 use super::*;
-use crate::ledger::model::engagement::Payload;
-use crate::ledger::model::ids::{UserId, WindowId};
-use crate::ledger::model::version::Version;
+use crate::ledger::model::{Payload, UserId, Version, WindowId};
 use crate::ledger::responses::query::ResponseQuery;
 use crate::ledger::responses::questions::Question;
 use crate::ledger::responses::{ResponseKey, ResponseRecord};

@@ -4,11 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::*;
-use crate::ledger::model::engagement::Scope;
-use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
-use crate::ledger::model::reply::State;
-use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
+use crate::ledger::model::{DeviceId, EngagementId, LedgerTime, Scope, State, Version, WindowId};
 use crate::ledger::storage::due_index::DueIndex;
 use crate::ledger::storage::snapshot::{UserExtension, encode};
 use crate::ledger::user::Settled;

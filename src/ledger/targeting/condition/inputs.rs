@@ -10,9 +10,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::meaning::Meaning;
 use super::{as_text, formats, spelling};
-use crate::ledger::model::ids::EngagementId;
-use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
+use crate::ledger::model::{EngagementId, LedgerTime, Version};
 use crate::ledger::targeting::attributes::{Attributes, Scalar, Value};
 
 /// An attribute's name in a condition.

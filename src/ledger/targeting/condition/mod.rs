@@ -22,18 +22,17 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-pub(crate) use self::formats::fold_case;
-pub use self::inputs::{Comparison, Inputs};
 use self::inputs::{Input, Name, Typing};
 use self::meaning::{Meaning, Operand};
+use super::attributes::{Scalar, Value};
+use super::number::Number;
+use crate::ledger::model::{EngagementId, LedgerTime, Millis, Version};
+
+pub(crate) use self::formats::fold_case;
+pub use self::inputs::{Comparison, Inputs};
 pub use self::parse::{CONDITION_MAX_BYTES, ConditionError};
 pub(crate) use self::rules::Rules;
 pub use self::warnings::stray_space_warning;
-use super::attributes::{Scalar, Value};
-use super::number::Number;
-use crate::ledger::model::ids::EngagementId;
-use crate::ledger::model::time::{LedgerTime, Millis};
-use crate::ledger::model::version::Version;
 
 /// A parsed condition. It is stored as its JSON text, and compared by fingerprint.
 #[derive(Clone, Debug)]

@@ -8,9 +8,7 @@ use serde_json::{Map, Value as Json};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{Condition, Meaning, Name, Node, Operand, Position, Relation, Root, Test, formats, spelling};
-use crate::ledger::model::duration;
-use crate::ledger::model::ids::EngagementId;
-use crate::ledger::model::version::Version;
+use crate::ledger::model::{EngagementId, Version, duration};
 use crate::ledger::responses::filter::ANSWER_PREFIX;
 use crate::ledger::responses::summary::BY_VARIANT;
 use crate::ledger::responses::topics::BY_TOPIC;

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{Condition, Inputs, Node, Test};
-use crate::ledger::model::ids::EngagementId;
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{EngagementId, LedgerTime};
 use crate::ledger::targeting::attributes::Value;
 
 /// The number of possible values that a warning lists.

@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use serde_json::{Value as Json, json};
 
 use super::*;
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::LedgerTime;
 use crate::ledger::targeting::attributes::Attributes;
 use crate::ledger::targeting::tags::Tags;
 use crate::seeded::seeded;

@@ -2,8 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::ledger::model::command::Key;
-use crate::ledger::model::ids::{DeviceId, EngagementId};
+use crate::ledger::model::{DeviceId, EngagementId, Key};
 use crate::ledger::user::Delivery;
 
 /// The unsettled deliveries of a user.

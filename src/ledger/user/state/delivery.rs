@@ -6,15 +6,12 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::request::{Origin, Request};
 use super::settled::{CampaignDelivery, REVISED, Times};
 use crate::ledger::campaign::experiment::Arm;
-use crate::ledger::model::command::Key;
-use crate::ledger::model::content::Content;
 use crate::ledger::model::effect::{Offer, Resume};
-use crate::ledger::model::engagement::{Payload, Scope, SettleOn, Targets};
-use crate::ledger::model::extensible::impl_extensible;
-use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
-use crate::ledger::model::reply::State;
-use crate::ledger::model::time::{LedgerTime, Millis, NEVER};
-use crate::ledger::model::version::Version;
+use crate::ledger::model::engagement::{SettleOn, Targets};
+use crate::ledger::model::time::NEVER;
+use crate::ledger::model::{
+    Content, DeviceId, EngagementId, Key, LedgerTime, Millis, Payload, Scope, State, Version, WindowId, impl_extensible,
+};
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::answers::DataSource;
 use crate::ledger::user::{Context, Ending, Settled};

@@ -2,10 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::ledger::model::command::{By, Visibility};
-use crate::ledger::model::extensible::impl_extensible;
-use crate::ledger::model::ids::{ConnectionId, DeviceId};
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::command::Visibility;
+use crate::ledger::model::{By, ConnectionId, DeviceId, LedgerTime, impl_extensible};
 use crate::ledger::targeting::device::DeviceContext;
 
 /// A device that is attached or on a lease.

@@ -1,7 +1,7 @@
 //! Interns the device IDs in a user's settled records, so that each ID is stored once.
 
 use super::packed::Name;
-use crate::ledger::model::ids::DeviceId;
+use crate::ledger::model::DeviceId;
 
 /// A reference-counted table of device IDs. Free slots are reused.
 #[derive(Clone, Debug, Default)]

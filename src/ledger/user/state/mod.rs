@@ -25,11 +25,7 @@ use self::profile::Profile;
 use self::settled_records::SettledRecords;
 use super::Spread;
 use crate::ledger::features::participation::Participations;
-use crate::ledger::model::ids::WindowId;
-use crate::ledger::model::reply::State;
-use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
-use crate::ledger::model::window::Window;
+use crate::ledger::model::{LedgerTime, State, Version, Window, WindowId};
 
 /// Everything that the ledger stores about one user.
 ///

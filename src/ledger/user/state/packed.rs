@@ -3,10 +3,7 @@
 
 use super::settled::{CampaignDelivery, Times};
 use crate::ledger::campaign::experiment::Arm;
-use crate::ledger::model::engagement::Scope;
-use crate::ledger::model::ids::{EngagementId, WindowId};
-use crate::ledger::model::reply::State;
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{EngagementId, LedgerTime, Scope, State, WindowId};
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::Settled;
 use crate::ledger::user::answers::SettledData;

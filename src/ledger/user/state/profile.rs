@@ -6,10 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::ledger::features::targeting::Targeting;
 use crate::ledger::merge::{Merge, MergeItem, Merged, REDIRECT_RETENTION, Stage};
-use crate::ledger::model::command::Key;
-use crate::ledger::model::ids::{EngagementId, GroupName, UserId};
-use crate::ledger::model::limits::Settings;
-use crate::ledger::model::time::{LedgerTime, Millis, NEVER};
+use crate::ledger::model::ids::GroupName;
+use crate::ledger::model::time::NEVER;
+use crate::ledger::model::{EngagementId, Key, LedgerTime, Millis, Settings, UserId};
 use crate::ledger::targeting::tags::Tags;
 use crate::ledger::user::User;
 use crate::ledger::user::aliases::KeyAlias;

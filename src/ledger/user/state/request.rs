@@ -4,9 +4,7 @@ use std::borrow::Cow;
 
 use serde::{Deserialize, Serialize};
 
-use crate::ledger::model::ids::DeviceId;
-use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
+use crate::ledger::model::{DeviceId, LedgerTime, Version};
 use crate::ledger::user::Delivery;
 
 /// Why a delivery exists.

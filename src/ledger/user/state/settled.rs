@@ -4,12 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::ledger::campaign::experiment::Arm;
-use crate::ledger::model::command::Key;
-use crate::ledger::model::engagement::Scope;
-use crate::ledger::model::extensible::impl_extensible;
-use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
-use crate::ledger::model::reply::State;
-use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::{DeviceId, EngagementId, Key, LedgerTime, Millis, Scope, State, WindowId, impl_extensible};
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::Context;
 use crate::ledger::user::answers::SettledData;

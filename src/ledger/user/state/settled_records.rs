@@ -8,9 +8,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::device_names::Names;
 use super::packed::{Packed, Slot, Slots};
-use crate::ledger::model::command::Key;
-use crate::ledger::model::ids::{DeviceId, EngagementId};
-use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::{DeviceId, EngagementId, Key, LedgerTime, Millis};
 use crate::ledger::user::Settled;
 
 /// A chunk with more records is split in two.

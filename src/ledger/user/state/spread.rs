@@ -5,10 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::delivery::{DeviceState, buffered_bytes};
 use super::request::Origin;
-use crate::ledger::model::content::Content;
-use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
-use crate::ledger::model::reply::State;
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::{Content, DeviceId, EngagementId, LedgerTime, State, WindowId};
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::Delivery;
 

@@ -1,9 +1,7 @@
 //! Compares `SettledRecords` with a plain list. The meaning of records is tested through the whole ledger.
 
 use super::*;
-use crate::ledger::model::engagement::Scope;
-use crate::ledger::model::ids::WindowId;
-use crate::ledger::model::reply::State;
+use crate::ledger::model::{Scope, State, WindowId};
 use crate::ledger::user::answers::SettledData;
 use crate::ledger::user::state::settled::{CampaignDelivery, Times};
 
