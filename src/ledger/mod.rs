@@ -4,45 +4,43 @@
 //! This module imports nothing from the rest of the crate and has no clock, randomness, I/O or logging. The same
 //! commands at the same times therefore produce the same state, byte for byte, on every replica.
 //!
-//! # Where decisions are made
+//! # Reading order
 //!
-//! Start with `Ledger::execute` in `dispatch.rs`. For a command about a user, `Ledger::with_user` in `ledger.rs`
-//! applies campaign changes and expiries, runs the command's handler, and then makes any offers that are possible.
+//! Five files explain a delivery. On a first reading, skip the calls to `hooks`, which add campaigns to it.
 //!
-//! | Decision | Function | File |
-//! |---|---|---|
-//! | Is a publish new, a duplicate or over a limit? | `User::publish` | `user/state.rs` |
-//! | Which device is offered which delivery? | `User::fill`, `User::find_candidate` | `user/offer.rs` |
-//! | Does an ack or dismiss advance or settle a delivery? | `User::ack`, `User::dismiss` | `user/ack.rs` |
-//! | Is stale or late data stored? | `Delivery::accept_data`, `User::store_late_answer` | `user/answers.rs` |
-//! | Is a connection accepted, and what is it sent? | `User::attach` | `user/attach.rs` |
-//! | How is a delivery withdrawn or settled? | `User::withdraw`, `User::settle` | `user/state.rs` |
-//! | When does a delivery or lease expire? | `User::pass_time` | `user/due.rs` |
-//! | Which campaigns does a user receive? | `deliveries::join_campaigns` | `campaign/deliveries.rs` |
-//! | Does a campaign select a user? | `Subject::exclusions` | `campaign/selection.rs` |
-//! | What does a request or a link open? | `requests::request` | `campaign/request.rs` |
-//! | When does a request lapse? | `lapse::update_requests` | `user/requested.rs` |
-//! | Which of a person's responses counts? | `unfinished::count_once` | `campaign/unfinished.rs` |
-//! | When is a campaign's offer withdrawn? | `eligibility::withdraw_ineligible` | `campaign/eligibility.rs` |
-//! | When does an event trigger a campaign? | `triggers::track` | `targeting/progress.rs` |
-//! | Which variant does a user get, and who converts? | `experiments::assign`, `experiments::convert` | `campaign/assignment.rs` |
-//! | Which answers are stored? | `User::record` | `responses/record.rs` |
+//! 1. `user/idempotency.rs`: a key and a window decide whether a publish is a duplicate.
+//! 2. `user/publish.rs`: a new delivery waits in the user's replay buffer.
+//! 3. `user/offer.rs`: a device is offered the delivery.
+//! 4. `user/ack.rs`: the device confirms that it has shown the delivery.
+//! 5. `user/settle.rs`: the delivery leaves all other screens, and its record blocks a second showing.
 //!
-//! # Layout
+//! A command gets there through `Ledger::execute` in `apply/dispatch.rs`. `Ledger::with_user` in `ledger.rs` first runs
+//! the user's expiries, then the command's rule, and then makes all possible offers.
 //!
-//! - [`model`]: commands, replies, effects, IDs, settings and rule versions.
-//! - [`user`]: the state of one user and the delivery rules.
-//! - [`campaign`]: engagements that go to many users.
-//! - [`targeting`]: attributes, conditions, triggers and tests of campaigns.
-//! - [`personalize`]: substituting a user's values into a payload.
-//! - [`audit`]: the log of administrative requests.
-//! - [`capacity`]: which data a nearly full ledger still accepts.
-//! - [`merge`]: merging two user IDs.
-//! - [`outcomes`]: the log behind the outcome feed.
-//! - [`responses`]: what users answered to campaigns.
-//! - [`privacy`]: erasing and exporting a user.
-//! - [`storage`]: compact in-memory formats and snapshots.
-//! - [`invariants`]: checks of the properties that hold after every command.
+//! Two kinds of condition appear everywhere. A gate such as `version.keeps_ticks()` selects the behaviour of a
+//! [rule version](model::version), so that replicas of different releases agree. `mutant!(…)` is `false`, except in a
+//! build that tests the tests with a deliberate bug.
+//!
+//! # Layers
+//!
+//! Each part imports only the parts listed before it. `tests/tidy/imports.rs` enforces this, and lists the exceptions:
+//! mainly, the core calls `hooks`, and a command or a user's state may contain any type. Each part's `mod.rs` is an
+//! index of its files.
+//!
+//! | Part | Content |
+//! |---|---|
+//! | [`model`] | Commands, replies, effects, IDs, settings and rule versions |
+//! | [`targeting`], [`personalize`] | Attributes, conditions and placeholders |
+//! | [`outcomes`], [`audit`] | The logs behind the outcome feed and the audit log |
+//! | [`responses`] | The format of stored answers, and how they are counted |
+//! | [`campaign`] | The definitions and totals of engagements that go to many users |
+//! | [`user`] | **The delivery core:** one user's state, and the rules that every engagement follows |
+//! | [`capacity`], `features` | What campaigns add for one user, such as the cap, requests and experiments |
+//! | `hooks` | The steps at which the core calls the features |
+//! | [`merge`] | Merging two user IDs |
+//! | [`storage`] | The shard's collections of users |
+//! | [`ledger`], `apply` | The shard, and its part of each command |
+//! | [`storage::snapshot`], `reads`, [`invariants`] | Snapshots, queries, and checks of the whole state |
 //!
 //! # Delivery states
 //!
@@ -60,6 +58,8 @@
 //!
 //! See also `docs/concepts/overview.md`.
 //!
+//! - The **replay buffer** holds a user's open deliveries.
+//! - A **link** is a personal survey link, whose page connects as a device.
 //! - A **spread** is a device-scoped engagement. Each device gets its own delivery of it.
 //! - A **holder** is a device that has a delivery on screen.
 //! - A **record** is what the ledger retains of a settled delivery, to block redelivery and confirm late acks.

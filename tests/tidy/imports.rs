@@ -70,6 +70,86 @@ const ALLOWED: &[(&str, &str)] = &[
     ("main", "cli"),
 ];
 
+/// The layers of the ledger, lowest first. A part may import its own layer and the lower ones.
+const LEDGER_LAYERS: &[&str] = &[
+    "model",
+    "targeting",
+    "personalize",
+    "outcomes",
+    "audit",
+    "responses",
+    "campaign",
+    "user",
+    "capacity",
+    "features",
+    "hooks",
+    "merge",
+    "storage",
+    "ledger apply",
+    "storage/snapshot",
+    "reads",
+    "invariants",
+];
+
+/// The modules of the ledger that may import a higher layer, and what they may import.
+const LEDGER_EXCEPTIONS: &[(&str, &str)] = &[
+    ("user", "hooks"),
+    // A user's state, commands and replies contain the data of higher layers.
+    ("user/state", "features merge"),
+    ("model/command", "targeting outcomes audit responses campaign features/writes merge"),
+    ("model/classification", "targeting campaign features/writes merge"),
+    ("model/reply", "targeting outcomes responses campaign features/picker merge storage/notes"),
+    ("model/view", "outcomes storage/notes"),
+    ("model", "targeting/attributes targeting/condition"),
+    // Released names and signatures keep these in place.
+    ("targeting/condition/parse", "responses"),
+    ("responses/layouts", "campaign"),
+];
+
+#[test]
+fn ledger_imports_only_lower_layers() {
+    let is_within = |path: &str, modules: &str| modules.split(' ').any(|module| format!("{path}/").starts_with(&format!("{module}/")));
+    let layer_of =
+        |path: &str| LEDGER_LAYERS.iter().rposition(|parts| is_within(path, parts)).unwrap_or_else(|| panic!("{path} has no layer"));
+    let (mut found, mut unused) = (Vec::new(), LEDGER_EXCEPTIONS.to_vec());
+    for source in files("src/ledger", ".rs").into_iter().filter(|source| source.path != "src/ledger/mod.rs") {
+        let module = source.path.trim_start_matches("src/ledger/").trim_end_matches(".rs").trim_end_matches("/mod");
+        for path in ledger_paths(&source, module).into_iter().filter(|path| layer_of(path) > layer_of(module)) {
+            match LEDGER_EXCEPTIONS.iter().find(|(from, to)| is_within(module, from) && is_within(&path, to)) {
+                Some(exception) => unused.retain(|other| other != exception),
+                None => found.push(format!("{}: may not import {path}", source.path)),
+            }
+        }
+        // A method needs no import, so it would hide a call to a higher layer.
+        if source.code.contains("impl User {") && !is_within(module, "user storage/snapshot") {
+            found.push(format!("{}: adds methods to `User`", source.path));
+        }
+    }
+    found.extend(unused.iter().map(|exception| format!("{exception:?} is no longer needed")));
+    nothing_in(&found, "move the code to a higher layer, or call it through `hooks`");
+}
+
+/// Returns the paths that a module of the ledger names, such as `user/state/User`, without its released names.
+fn ledger_paths(source: &Source, module: &str) -> Vec<String> {
+    let line_count = source.text.lines().take_while(|line| !line.starts_with("// Names of released versions")).count();
+    let code = Vec::from_iter(source.production_code().lines().take(line_count)).join("\n");
+    let starts = code.match_indices("crate::ledger::").chain(code.match_indices("super::").filter(|(at, _)| !code[..*at].ends_with("::")));
+    let mut paths = Vec::new();
+    for (at, prefix) in starts {
+        let mut rest = code[at..].trim_start_matches("crate::ledger::");
+        let mut segments = if prefix == "super::" { module.split('/').collect() } else { Vec::new() };
+        while let Some(tail) = rest[name_of(rest).len()..].strip_prefix("::") {
+            match name_of(rest) {
+                "super" => segments.truncate(segments.len() - 1),
+                name => segments.push(name),
+            }
+            rest = tail;
+        }
+        paths.extend(items_of(rest).into_iter().map(|item| [&segments[..], &[name_of(item)]].concat().join("/")));
+    }
+    paths
+}
+
 #[test]
 fn modules_import_only_what_is_allowed() {
     let mut found = Vec::new();

@@ -43,7 +43,7 @@ fn ledger_reads_no_clock_and_does_no_io() {
     for source in files("src/ledger", ".rs") {
         let code = source.production_code();
         // A serde serializer needs methods for floats. Scores are computed only for reads, never by a command.
-        let may_use_floats = ["src/ledger/storage/extensible.rs", "src/ledger/responses/questions.rs"].contains(&source.path.as_str());
+        let may_use_floats = ["src/ledger/model/extensible.rs", "src/ledger/responses/questions.rs"].contains(&source.path.as_str());
         let is_allowed = |word: &str| may_use_floats && word.starts_with('f');
         for word in WORDS_BANNED_IN_LEDGER.iter().filter(|word| !is_allowed(word)) {
             find_word(&source, &code, word, &mut found);

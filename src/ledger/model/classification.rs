@@ -1,6 +1,4 @@
 //! Classifies the commands: whom each concerns, who sent it, and which rule version it needs.
-//!
-//! A new command needs a row in [`Command::class`], an arm in `Ledger::execute`, and a size in the shard's log.
 
 use super::command::{Ack, Attach, By, Command, Defer, Key};
 use super::ids::UserId;
