@@ -1,4 +1,4 @@
-//! The timed work of [`super::Command::Advance`]: due users, the campaign sweep and packing.
+//! The timed work of `Command::Advance`: due users, the campaign sweep and packing.
 
 use crate::ledger::features::deliveries;
 use crate::ledger::ledger::Ledger;

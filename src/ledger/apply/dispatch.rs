@@ -82,8 +82,11 @@ impl Ledger {
             Command::Request { user, device, id } => {
                 let reply = self.with_user(&user, effects, |user, context| {
                     // A merge in progress may bring the user's completion.
-                    let waits = user.merge_wait_until(context.settings) > Some(context.at);
-                    if waits { Reply::NotYet } else { Reply::Request(requests::request(user, context, &device, &id)) }
+                    if user.waits_for_merge(context) {
+                        Reply::NotYet
+                    } else {
+                        Reply::Request(requests::request(user, context, &device, &id))
+                    }
                 });
                 reply.unwrap_or(Reply::Request(RequestReply::NotAttached))
             }
@@ -101,7 +104,7 @@ impl Ledger {
             }),
             Command::Identify { user, identify } => self.write_attributes(&user, effects, |user, context, capacity| {
                 // A merge in progress may bring newer values of the old ID.
-                let waits = identify.identity == Identity::Merged && user.merge_wait_until(context.settings) > Some(context.at);
+                let waits = identify.identity == Identity::Merged && user.waits_for_merge(context);
                 if waits { Reply::NotYet } else { Reply::Attributes(targeting::identify(user, context, &identify, capacity)) }
             }),
             Command::Track { user, track } if track.is_visitor && self.rejects_merged_visitor(&user) => Reply::Track(TrackReply::SignedOut),
@@ -110,8 +113,11 @@ impl Ledger {
                 let capacity = self.targeting_capacity();
                 self.with_any_user(&user, effects, |user, context| {
                     // A merge in progress may bring the key of this event.
-                    let waits = user.merge_wait_until(context.settings) > Some(context.at);
-                    if waits { Reply::NotYet } else { Reply::Track(triggers::track(user, context, &track, capacity)) }
+                    if user.waits_for_merge(context) {
+                        Reply::NotYet
+                    } else {
+                        Reply::Track(triggers::track(user, context, &track, capacity))
+                    }
                 })
             }
             Command::Test { user, campaign } => {

@@ -46,8 +46,8 @@ impl Ledger {
 
     /// Installs new settings without lowering the rule version.
     ///
-    /// An older rule version does not encode the newer fields. They are ignored even if the command was never serialized, so
-    /// that the proposing replica does not diverge from the others.
+    /// An older rule version does not encode the newer fields. They are ignored even if the command was never
+    /// serialized, so that the proposing replica does not diverge from the others.
     fn apply_settings(&mut self, settings: Settings) {
         let own = &self.settings;
         let known = if settings.version.uses_original_format() {

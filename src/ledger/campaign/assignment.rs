@@ -1,4 +1,4 @@
-//! Assigns each user one variant (G13), and decides when the user converts.
+//! A user's assignment to one variant (G13). `features::experiments` creates it, and counts its conversion.
 //!
 //! Invariant: until its results are final, a campaign's counters, summed over all shards, equal its stored assignments.
 

@@ -99,7 +99,7 @@ pub(crate) fn join_campaigns(user: &mut User, context: &mut Context<'_>) {
         return;
     }
     // Wait for a merge in progress, because the old ID may already have settled these campaigns.
-    if user.merge_wait_until(context.settings).is_some_and(|until| until > context.at) {
+    if user.waits_for_merge(context) {
         return;
     }
     let (mut selected, bytes_before) = (context.campaigns.for_user(&eligibility::subject_of(user, context)), user.participations.bytes());

@@ -69,7 +69,7 @@ impl CampaignResult {
     }
 
     fn has_user_input(&self) -> bool {
-        matches!(self.state, State::Completed | State::Dismissed) || self.had_answers()
+        self.state.is_done() || self.had_answers()
     }
 
     fn had_answers(&self) -> bool {

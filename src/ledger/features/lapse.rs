@@ -4,7 +4,7 @@ use super::checklists;
 use super::requests::{self, DAY};
 use crate::ledger::model::{DeviceId, Millis, State, WithdrawReason};
 use crate::ledger::user::state::request::{Origin, Request, Stage};
-use crate::ledger::user::state::settled::{Times, is_done};
+use crate::ledger::user::state::settled::Times;
 use crate::ledger::user::{Context, Delivery, Device, Settled, User};
 
 /// A request lapses once its device has been away for this long.
@@ -72,7 +72,7 @@ pub(crate) fn convert_stored_request(user: &mut User, context: &Context<'_>, del
     user.evaluated_change.invalidate();
     let Some(campaign) = context.campaigns.get(&delivery.id()) else { return };
     let earlier =
-        requests::records_of(&user.settled, campaign).filter(|record| is_done(record.state) && record.is_of_round(context, campaign));
+        requests::records_of(&user.settled, campaign).filter(|record| record.state.is_done() && record.is_of_round(context, campaign));
     if let Some(record) = earlier.max_by_key(|record| (record.state == State::Completed, record.times.settled_at)) {
         let closes_at = context.campaigns.counts_until(&record, context.settings.version);
         user.remove_record(context, &record);

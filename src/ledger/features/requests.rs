@@ -1,7 +1,7 @@
 //! Requests: a user opens a campaign, from the app or through a link.
 //!
 //! A request uses the user's open delivery if there is one. Otherwise it begins a delivery under a new key. The records
-//! of the earlier deliveries stay in force until that one settles. `user::requested` decides how long a request lasts.
+//! of the earlier deliveries stay in force until that one settles. `lapse` decides how long a request lasts.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::ledger::model::{DeviceId, EngagementId, Key, LedgerTime, Millis, Stat
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::state::buffer::ReplayBuffer;
 use crate::ledger::user::state::request::{Origin, Stage};
-use crate::ledger::user::state::settled::{Standing, Times, is_done};
+use crate::ledger::user::state::settled::{Standing, Times};
 use crate::ledger::user::state::settled_records::SettledRecords;
 use crate::ledger::user::{Context, Delivery, Device, Ending, Settled, User};
 
@@ -196,7 +196,7 @@ pub(crate) fn rank_against_earlier(user: &mut User, context: &Context<'_>, recor
     if is_outranked {
         return record.superseded(context.at);
     }
-    supersede_records(user, context, campaign, |earlier| is_done(record.state) || !is_done(earlier.state));
+    supersede_records(user, context, campaign, |earlier| record.state.is_done() || !earlier.state.is_done());
     record
 }
 

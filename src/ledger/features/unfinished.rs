@@ -13,7 +13,6 @@ use super::requests;
 use crate::ledger::campaign::Campaign;
 use crate::ledger::model::{EngagementId, LedgerTime, State, UserId, WindowId};
 use crate::ledger::responses::{PendingDuplicate, ResponseChange, ResponseKey};
-use crate::ledger::user::state::settled::is_done;
 use crate::ledger::user::{Context, Delivery, Ending, Settled, User};
 
 /// The leftovers of one round.
@@ -62,7 +61,7 @@ impl Settled {
     }
 
     pub(super) fn window_since(&self) -> LedgerTime {
-        if is_done(self.state) { self.times.settled_at } else { self.window.opened_at() }
+        if self.state.is_done() { self.times.settled_at } else { self.window.opened_at() }
     }
 }
 
@@ -110,7 +109,7 @@ pub(crate) fn clear(participations: &mut Participations, context: &Context<'_>, 
 /// Stores what a delivery that ends leaves behind.
 pub(crate) fn keep(user: &mut User, context: &Context<'_>, delivery: &Delivery, ending: &Ending) {
     let Some(campaign) = context.tracked_campaign(delivery.content.campaign()) else { return };
-    let since = if is_done(ending.state) { context.at } else { delivery.published_at };
+    let since = if ending.state.is_done() { context.at } else { delivery.published_at };
     update(user, context, campaign, since, |own| {
         if ending.state == State::Completed {
             return own.ticks.clear();

@@ -52,8 +52,7 @@ pub(crate) fn expire_if_idle(user: &mut User, context: &mut Context<'_>) {
         user.settle(context, 0, Ending::because(State::Expired, Reason::WindowClosed));
     }
     for spread in user.spreads.drain(..).filter(|spread| spread.is_waiting()) {
-        let about = OutcomeSubject::engagement(spread.id(), Some(spread.window));
-        context.report(OutcomeKind::Expired, OutcomeSubject { reason: Some(Reason::WindowClosed), ..about });
+        context.report(OutcomeKind::Expired, OutcomeSubject::spread(&spread, Reason::WindowClosed));
     }
     deliveries::leave_lists(user, context);
     // An erasure needs the merged IDs to find their responses.

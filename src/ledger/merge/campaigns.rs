@@ -10,7 +10,7 @@ use crate::ledger::features::{experiments, moves, recording};
 use crate::ledger::model::{LedgerTime, State, UserId, WindowId};
 use crate::ledger::responses::import::Collector;
 use crate::ledger::responses::{Cause, Response, ResponseChange, ResponseKey};
-use crate::ledger::user::state::settled::{is_blocking, is_done};
+use crate::ledger::user::state::settled::is_blocking;
 use crate::ledger::user::{Context, Delivery, Settled, User};
 
 fn current_delivery(user: &User, context: &Context<'_>, number: u64) -> Option<CurrentDelivery> {
@@ -19,7 +19,7 @@ fn current_delivery(user: &User, context: &Context<'_>, number: u64) -> Option<C
         return Some(CurrentDelivery { arm: open.arm, window: open.window, is_seen: open.is_seen(), done_at: None });
     }
     let record = user.settled.of(id).filter(|record| is_blocking(context, record)).last()?;
-    let done_at = is_done(record.state).then_some(record.times.settled_at);
+    let done_at = record.state.is_done().then_some(record.times.settled_at);
     Some(CurrentDelivery { arm: record.arm, window: record.window, is_seen: record.campaign_delivery?.was_seen, done_at })
 }
 

@@ -19,7 +19,7 @@ use crate::ledger::model::{DeviceId, EngagementId, LedgerTime, Scope, State, Win
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::state::buffer::ReplayBuffer;
 use crate::ledger::user::state::request::Origin;
-use crate::ledger::user::state::settled::{is_blocking, is_done, is_final};
+use crate::ledger::user::state::settled::{is_blocking, is_final};
 use crate::ledger::user::state::settled_records::SettledRecords;
 use crate::ledger::user::{Context, Delivery, Ending, Settled, User};
 
@@ -83,7 +83,7 @@ fn record_meets_record(user: &mut User, context: &mut Context<'_>, record: &mut 
         user.remove_record(context, &own);
         extend_record(context, &mut own, record.times.closes_at);
         user.store_record(&own, context);
-    } else if is_done(record.state) && (!is_done(own.state) || outranks(context, record, &own) || lasts_longer(context, record, &own)) {
+    } else if record.state.is_done() && (!own.state.is_done() || outranks(context, record, &own) || lasts_longer(context, record, &own)) {
         user.remove_record(context, &own);
         extend_record(context, record, own.times.closes_at);
         record.inherit_data(&own);

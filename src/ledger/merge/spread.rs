@@ -106,10 +106,7 @@ fn withdraw_spread(user: &mut User, context: &mut Context<'_>, id: &EngagementId
     }
     if let Some(own) = user.spreads.iter_mut().find(|own| own.is_of(id)) {
         if own.is_waiting() {
-            context.report(
-                OutcomeKind::Withdrawn,
-                OutcomeSubject { reason: Some(Reason::Merged), ..OutcomeSubject::engagement(id.clone(), Some(own.window)) },
-            );
+            context.report(OutcomeKind::Withdrawn, OutcomeSubject::spread(&own, Reason::Merged));
         }
         own.ended = Some((State::Withdrawn, Reason::Publisher));
     }

@@ -2,7 +2,8 @@
 //!
 //! A [`command::Command`] goes in, and a [`reply::Reply`] and a list of [`effect::Effect`]s come out. Start with
 //! [`command`]. Read-only queries return the types in [`view`], and [`version`] defines the rule version gates.
-//! `content` packs an engagement for its deliveries, and `extensible` adds stored fields without breaking older versions.
+//! `content` packs an engagement for its deliveries, and `extensible` adds stored fields without breaking older
+//! versions.
 
 pub mod command;
 mod classification;

@@ -261,6 +261,11 @@ impl State {
     pub fn is_settled(self) -> bool {
         self >= State::Completed
     }
+
+    /// Returns whether the user has settled the delivery.
+    pub(crate) fn is_done(self) -> bool {
+        matches!(self, State::Completed | State::Dismissed)
+    }
 }
 
 // Names of released versions.

@@ -420,7 +420,7 @@ impl Version {
 
     /// A campaign's repeat interval starts when a delivery settles in this state, instead of when it was created.
     pub(crate) fn repeats_from_answer(self, state: State) -> bool {
-        self >= Version::SEVENTH && matches!(state, State::Completed | State::Dismissed)
+        self >= Version::SEVENTH && state.is_done()
     }
 
     /// The first version that decodes requests to defer a delivery, and their grants.

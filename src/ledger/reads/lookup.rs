@@ -9,7 +9,6 @@ use crate::ledger::model::UserId;
 use crate::ledger::targeting::attributes::Scalar;
 use crate::ledger::user::User;
 use crate::ledger::user::state::profile::Profile;
-use crate::ledger::user::state::settled::is_done;
 
 const EMAIL_ATTRIBUTE: &str = "email";
 /// Maximum number of users that one query scans.
@@ -48,7 +47,7 @@ fn exists_outside_lists(user: &User) -> bool {
     let Some(profile) = user.profile.as_deref().filter(|profile| !profile.listed.is_empty()) else { return !user.is_forgotten() };
     let has_connected = !user.devices.is_empty()
         || user.buffer.iter().any(|delivery| delivery.is_seen())
-        || user.settled.iter().any(|record| is_done(record.state));
+        || user.settled.iter().any(|record| record.state.is_done());
     has_connected || !Profile { listed: Vec::new(), ..profile.clone() }.is_empty()
 }
 

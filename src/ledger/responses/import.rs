@@ -78,7 +78,7 @@ impl Collector {
     /// Returns whether a record is stored. Progress without data is stored only if the campaign asks for responses, so
     /// that banners and tours do not fill the store.
     pub(crate) fn stores(&self, record: &ResponseRecord) -> bool {
-        let has_progress = record.step > 0 || matches!(record.state, State::Completed | State::Dismissed);
+        let has_progress = record.step > 0 || record.state.is_done();
         record.data.is_some() || has_progress && self.asks_for_responses
     }
 }

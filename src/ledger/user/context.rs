@@ -1,6 +1,6 @@
 //! The shard-level inputs and outputs that a command needs while it changes one user.
 
-use super::Delivery;
+use super::{Delivery, Spread};
 use crate::ledger::campaign::experiment::Arm;
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::model::content::RecentContents;
@@ -50,6 +50,11 @@ impl OutcomeSubject {
     /// Describes an engagement without referring to a particular delivery.
     pub fn engagement(id: EngagementId, window: Option<WindowId>) -> OutcomeSubject {
         OutcomeSubject { id, window, device: None, step: 0, reason: None, data: None, revision: 0, is_test: false, arm: None }
+    }
+
+    /// Describes a spread that ends before any device has a delivery of it.
+    pub fn spread(spread: &Spread, reason: Reason) -> OutcomeSubject {
+        OutcomeSubject { reason: Some(reason), ..OutcomeSubject::engagement(spread.id(), Some(spread.window)) }
     }
 
     /// Describes a delivery at its current step, on `device` or else on the delivery's own device.

@@ -113,8 +113,7 @@ impl User {
             let reason = spread.expiry_reason();
             spread.ended = Some((State::Expired, reason));
             if !spread.has_deliveries {
-                let about = OutcomeSubject::engagement(spread.content.id(), Some(spread.window));
-                context.report(OutcomeKind::Expired, OutcomeSubject { reason: Some(reason), ..about });
+                context.report(OutcomeKind::Expired, OutcomeSubject::spread(spread, reason));
             }
         }
         self.spreads.retain(|spread| spread.closes_at > at);

@@ -69,9 +69,9 @@ impl User {
 
     /// Returns whether a publish must wait, because a merge in progress may bring the same engagement.
     pub fn must_wait_for_merge(&self, context: &Context<'_>, engagement: &Engagement) -> bool {
-        let is_merge_pending = context.settings.version.publish_waits_for_merge()
-            && self.merge_wait_until(context.settings).is_some_and(|until| until > context.at);
-        is_merge_pending && self.find_duplicate(context, engagement).is_none()
+        context.settings.version.publish_waits_for_merge()
+            && self.waits_for_merge(context)
+            && self.find_duplicate(context, engagement).is_none()
     }
 
     /// Returns the window of a new delivery. No earlier delivery of the engagement has had its ID.

@@ -17,8 +17,7 @@ impl User {
             spread.ended = Some((State::Withdrawn, Reason::Publisher));
             is_withdrawn = true;
             if !spread.has_deliveries {
-                let about = OutcomeSubject::engagement(id.clone(), Some(spread.window));
-                context.report(OutcomeKind::Withdrawn, OutcomeSubject { reason: Some(Reason::Publisher), ..about });
+                context.report(OutcomeKind::Withdrawn, OutcomeSubject::spread(spread, Reason::Publisher));
             }
         }
         let mut step = 0;
@@ -43,8 +42,7 @@ impl User {
         let (mut is_reported, mut had_ended) = (false, false);
         for spread in self.spreads.extract_if(.., |spread| spread.is_of(id)) {
             if spread.is_waiting() {
-                let about = OutcomeSubject::engagement(id.clone(), Some(spread.window));
-                context.report(OutcomeKind::Withdrawn, OutcomeSubject { reason: Some(Reason::Reset), ..about });
+                context.report(OutcomeKind::Withdrawn, OutcomeSubject::spread(&spread, Reason::Reset));
                 is_reported = true;
             } else {
                 had_ended = true;
@@ -82,11 +80,6 @@ impl User {
         }
     }
 
-    /// Returns whether a token issued at this time is rejected.
-    pub fn is_signed_out(&self, issued_at: u64) -> bool {
-        self.profile.as_ref().and_then(|profile| profile.signed_out).is_some_and(|signed_out| issued_at < signed_out.before)
-    }
-
     /// Erases the user: closes all connections and drops all deliveries and records.
     pub fn forget(&mut self, context: &mut Context<'_>) {
         for device in self.devices.iter().filter(|device| device.is_attached()) {
@@ -97,8 +90,7 @@ impl User {
             self.settle(context, 0, Ending::because(State::Dropped, Reason::UserForgotten));
         }
         for spread in self.spreads.drain(..).filter(|spread| spread.ended.is_none() && !spread.has_deliveries) {
-            let about = OutcomeSubject::engagement(spread.id(), Some(spread.window));
-            context.report(OutcomeKind::Dropped, OutcomeSubject { reason: Some(Reason::UserForgotten), ..about });
+            context.report(OutcomeKind::Dropped, OutcomeSubject::spread(&spread, Reason::UserForgotten));
         }
         hooks::on_erase(self, context);
         let Profile { signed_out, mut merges, .. } = self.profile.take().map(|profile| *profile).unwrap_or_default();

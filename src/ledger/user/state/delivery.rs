@@ -52,7 +52,7 @@ pub(crate) struct Delivery {
     /// The number of corrected answers that were reported as outcomes.
     #[serde(default)]
     pub corrections: u8,
-    /// Whether this is a test of a campaign. See `targeting::test_delivery`.
+    /// Whether this is a test of a campaign. See `features::test_delivery`.
     #[serde(default)]
     pub is_test: bool,
     /// The revision that was last sent to a holder, or 0 if that is the current one. 32 bits fit in the struct's padding.

@@ -10,8 +10,8 @@ use crate::ledger::model::ids::GroupName;
 use crate::ledger::model::time::NEVER;
 use crate::ledger::model::{EngagementId, Key, LedgerTime, Millis, Settings, UserId};
 use crate::ledger::targeting::tags::Tags;
-use crate::ledger::user::User;
 use crate::ledger::user::aliases::KeyAlias;
+use crate::ledger::user::{Context, User};
 
 /// The maximum `spacing` of an engagement.
 pub const SPACING_MAX: Millis = Millis(90 * 24 * 3_600_000);
@@ -164,6 +164,10 @@ impl User {
         merges.filter(|merge| merge.stage != Stage::Over).map(|merge| (&merge.from, merge.stage))
     }
 
+    pub fn waits_for_merge(&self, context: &Context<'_>) -> bool {
+        self.merge_wait_until(context.settings) > Some(context.at)
+    }
+
     /// Returns until when new deliveries wait for a merge in progress, which may bring the same engagements. The wait
     /// is limited to one lease in case the source shard does not respond.
     pub fn merge_wait_until(&self, settings: &Settings) -> Option<LedgerTime> {
@@ -190,7 +194,7 @@ impl User {
         self.profile.as_mut()?.targeting.as_deref_mut()
     }
 
-    /// Returns the targeting state, creating it if necessary. `User::tidy` removes it if it stays empty.
+    /// Returns the targeting state, creating it if necessary. `User::drop_unused_state` removes it if it stays empty.
     pub(crate) fn ensure_targeting(&mut self) -> &mut Targeting {
         self.profile.get_or_insert_default().targeting.get_or_insert_default()
     }
@@ -211,6 +215,11 @@ impl User {
     /// Returns whether the user is connected or listed, and so can receive campaigns.
     pub fn may_get_campaigns(&self) -> bool {
         self.devices.is_present() || self.profile.as_ref().is_some_and(|profile| !profile.listed.is_empty())
+    }
+
+    /// Returns whether a token issued at this time is rejected.
+    pub fn is_signed_out(&self, issued_at: u64) -> bool {
+        self.profile.as_ref().and_then(|profile| profile.signed_out).is_some_and(|signed_out| issued_at < signed_out.before)
     }
 }
 

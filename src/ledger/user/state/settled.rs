@@ -1,5 +1,5 @@
 //! The record of a settled delivery, which blocks redelivery and confirms late acks. Records are stored in
-//! `storage::settled_records`.
+//! `settled_records`.
 
 use serde::{Deserialize, Serialize};
 
@@ -138,18 +138,14 @@ impl Settled {
 
     /// Returns whether this device's ack or dismiss settled the delivery.
     pub fn is_settled_by(&self, device: &DeviceId) -> bool {
-        matches!(self.state, State::Completed | State::Dismissed) && self.device.as_ref() == Some(device)
+        self.state.is_done() && self.device.as_ref() == Some(device)
     }
-}
-
-pub(crate) fn is_done(state: State) -> bool {
-    matches!(state, State::Completed | State::Dismissed)
 }
 
 /// Returns whether a record ends the other ID's copy: the user completed or dismissed it, or it was withdrawn.
 pub(crate) fn is_final(context: &Context<'_>, record: &Settled) -> bool {
     let is_withdrawn = record.state == State::Withdrawn && matches!(record.reason, Some(Reason::Publisher | Reason::ResponseDeleted));
-    is_done(record.state) || is_withdrawn && context.settings.version.withdrawal_survives_merge() && !mutant!(MergeBringsBack)
+    record.state.is_done() || is_withdrawn && context.settings.version.withdrawal_survives_merge() && !mutant!(MergeBringsBack)
 }
 
 pub(crate) fn is_blocking(context: &Context<'_>, record: &Settled) -> bool {
