@@ -20,7 +20,7 @@ pub(super) use super::features::deliveries::personal_values;
 pub(super) use super::features::eligibility::{is_ineligible_for, is_still_targeted, withdraw_ineligible};
 pub(super) use super::features::requests::{is_requested_again, may_access};
 pub(super) use super::features::rounds::schedule_repeat;
-pub(super) use super::features::test_delivery::find_record as find_test;
+pub(super) use super::features::test_delivery::find_record as find_test_record;
 
 pub(super) fn on_attach(user: &mut User, context: &Context<'_>, attach: &Attach) {
     if context.link_campaign(&attach.device).is_none() {
@@ -176,7 +176,7 @@ pub(super) fn on_ending(user: &mut User, context: &mut Context<'_>, delivery: &D
 }
 
 /// Returns the record to store. A test's record is kept apart instead, because it must block nothing.
-pub(super) fn before_record(user: &mut User, context: &Context<'_>, delivery: &Delivery, record: Settled) -> Option<Settled> {
+pub(super) fn record_to_store(user: &mut User, context: &Context<'_>, delivery: &Delivery, record: Settled) -> Option<Settled> {
     if delivery.is_test {
         test_delivery::store_record(user, delivery, record);
         return None;
@@ -189,7 +189,7 @@ pub(super) fn on_settled(user: &mut User, context: &mut Context<'_>, delivery: &
 }
 
 /// Stores the response for a late answer. `record` does not have the answer yet.
-pub(super) fn on_late_answer(user: &mut User, context: &mut Context<'_>, record: &Settled, ack: &Ack, revision: u64) {
+pub(super) fn before_late_answer(user: &mut User, context: &mut Context<'_>, record: &Settled, ack: &Ack, revision: u64) {
     let is_duplicate = unfinished::count_late_answer(user, context, record) || record.reason == Some(Reason::Merged);
     recording::record_late(user, context, record, ack, revision, is_duplicate);
 }

@@ -8,7 +8,7 @@
 //!
 //! Five files explain a delivery. On a first reading, skip the calls to `hooks`, which add campaigns to it.
 //!
-//! 1. `user/idempotency.rs`: a key and a window decide whether a publish is a duplicate.
+//! 1. `user/idempotency.rs`: an ID and a window decide whether a publish is a duplicate.
 //! 2. `user/publish.rs`: a new delivery waits in the user's replay buffer.
 //! 3. `user/offer.rs`: a device is offered the delivery.
 //! 4. `user/ack.rs`: the device confirms that it has shown the delivery.
@@ -44,24 +44,27 @@
 //!
 //! # Delivery states
 //!
-//! A delivery only moves to the right. The final states are called settled.
+//! A delivery only moves to the right, and can skip states. The states in the last column are called settled.
 //!
 //! ```text
 //! queued ─ offered ─ shown ─ in_progress ─┬─ completed   the last step was acked (or the first ack settles)
 //!                                         ├─ dismissed   the user dismissed it
 //!                                         ├─ expired     window_closed, ttl, max_offers, campaign_ended, spacing
-//!                                         ├─ withdrawn   publisher, reset, merged
+//!                                         ├─ withdrawn   publisher, reset, merged, response_deleted
 //!                                         └─ dropped     buffer_full, user_forgotten
 //! ```
 //!
 //! # Terms
 //!
-//! See also `docs/concepts/overview.md`.
+//! See also `docs/concepts/`, which defines the product's terms and the guarantees G1 to G15.
 //!
+//! - A **window** is the period in which an ID is delivered once. The user's **session window** is the default.
+//! - An ack for **step 0** means "shown". It settles the delivery if the engagement has `settle_on: shown`.
+//! - A **grant** lets a holder show a delivery that it has deferred. A **request** is a user's wish to open a campaign.
 //! - The **replay buffer** holds a user's open deliveries.
 //! - A **link** is a personal survey link, whose page connects as a device.
 //! - A **spread** is a device-scoped engagement. Each device gets its own delivery of it.
-//! - A **holder** is a device that has a delivery on screen.
+//! - A **holder** is a device that has a delivery on screen. There are several only with `targets: all`.
 //! - A **record** is what the ledger retains of a settled delivery, to block redelivery and confirm late acks.
 //! - The **carry** is the time after settling during which a record also blocks redelivery in the next window.
 
@@ -90,17 +93,15 @@ pub use model::reply::{Applied, Reply};
 
 // Names of released versions.
 #[doc(hidden)]
-pub use self::campaign::{registry as campaigns, tags, totals};
-#[doc(hidden)]
-pub use self::model::{command, effect, engagement, ids, limits, reply, time, version, view, window};
-#[doc(hidden)]
-pub use self::outcomes::{log as outcome_log, outcome, past, readers};
-#[doc(hidden)]
-pub use self::storage::{notes, snapshot};
-#[doc(hidden)]
-pub use self::user::profile as person;
-#[doc(hidden)]
-pub use self::{apply::advance, reads::search};
+pub use self::{
+    apply::advance,
+    campaign::{registry as campaigns, tags, totals},
+    model::{command, effect, engagement, ids, limits, reply, time, version, view, window},
+    outcomes::{log as outcome_log, outcome, past, readers},
+    reads::search,
+    storage::{notes, snapshot},
+    user::profile as person,
+};
 #[doc(hidden)]
 pub mod privacy {
     pub use super::reads::export;

@@ -46,7 +46,7 @@ impl Ledger {
         self.has_room_for_visitor() || self.users.hot(id).is_some_and(|user| user.is_visitor() && has_slot(user))
     }
 
-    pub(crate) fn has_room_for_user(&self) -> bool {
+    pub(super) fn has_room_for_user(&self) -> bool {
         self.counts.ledger_bytes + self.erased_sign_outs.bytes() + USER_BYTES <= self.settings.ledger_bytes_max
     }
 }

@@ -28,9 +28,10 @@ impl Ledger {
             Command::Visible { user, device, connection, visibility } => {
                 self.update_user(&user, effects, |user, context| user.set_visibility(context, &device, connection, visibility))
             }
-            Command::SignOut { user, before } => self
-                .with_admitted_user(&user, effects, |user, context| user.sign_out(context, before))
-                .map_or(Reply::Full, |()| Reply::Done),
+            Command::SignOut { user, before } => {
+                let result = self.with_admitted_user(&user, effects, |user, context| user.sign_out(context, before));
+                if result.is_some() { Reply::Done } else { Reply::Full }
+            }
             Command::List { user, campaign } => {
                 let reply = self.with_admitted_user(&user, effects, |user, context| deliveries::list(user, context, &campaign));
                 Reply::List(reply.unwrap_or(ListReply::Full))
@@ -82,11 +83,8 @@ impl Ledger {
             Command::Request { user, device, id } => {
                 let reply = self.with_user(&user, effects, |user, context| {
                     // A merge in progress may bring the user's completion.
-                    if user.waits_for_merge(context) {
-                        Reply::NotYet
-                    } else {
-                        Reply::Request(requests::request(user, context, &device, &id))
-                    }
+                    let waits = user.waits_for_merge(context);
+                    if waits { Reply::NotYet } else { Reply::Request(requests::request(user, context, &device, &id)) }
                 });
                 reply.unwrap_or(Reply::Request(RequestReply::NotAttached))
             }
@@ -113,11 +111,8 @@ impl Ledger {
                 let capacity = self.targeting_capacity();
                 self.with_any_user(&user, effects, |user, context| {
                     // A merge in progress may bring the key of this event.
-                    if user.waits_for_merge(context) {
-                        Reply::NotYet
-                    } else {
-                        Reply::Track(triggers::track(user, context, &track, capacity))
-                    }
+                    let waits = user.waits_for_merge(context);
+                    if waits { Reply::NotYet } else { Reply::Track(triggers::track(user, context, &track, capacity)) }
                 })
             }
             Command::Test { user, campaign } => {

@@ -1,4 +1,8 @@
-//! The shard's part of each command. Start with `dispatch`, which routes every command to its rule.
+//! The shard's part of each command.
+//!
+//! `redirect` passes on the commands for a merged ID, `dispatch` routes the others to their rules, and `admission`
+//! decides what a full ledger accepts. `advance` runs timed work, and `takeover` changes the leader or the rules.
+//! `erase` removes a user, `deletion` a response, and `cleanup` the remains of a campaign.
 
 mod dispatch;
 mod redirect;

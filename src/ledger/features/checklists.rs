@@ -111,7 +111,7 @@ pub(crate) fn keep_late_ticks(user: &mut User, context: &Context<'_>, record: &S
 }
 
 /// Makes a checklist that a request has opened an ordinary delivery, at its first tick or when the request lapses.
-pub(crate) fn keep_opened(user: &mut User, context: &Context<'_>, index: usize) {
+pub(super) fn keep_opened(user: &mut User, context: &Context<'_>, index: usize) {
     let delivery = user.buffer.get(index);
     let is_opened = delivery.is_seen() && (delivery.data().is_some() || !delivery.is_requested);
     if is_opened

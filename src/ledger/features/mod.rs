@@ -1,4 +1,5 @@
-//! What campaigns add to one user's deliveries. The core calls these functions only through `hooks`.
+//! What campaigns add to one user's deliveries. The core calls these functions through `hooks`. It calls only a
+//! few small methods directly, such as `Context::keeps_ticks_of` and `Delivery::report_missing`.
 //!
 //! | Question | File |
 //! |---|---|

@@ -21,7 +21,7 @@ pub(crate) fn record_ending(user: &User, context: &mut Context<'_>, delivery: &D
         && !is_lost
         && let Some(mut response) = response_to(user, context, delivery, ending.state)
     {
-        response.record.is_superseded = ending.is_duplicate;
+        response.record.is_superseded = ending.has_duplicate_response;
         let cause = match ending.by {
             None => Cause::Server,
             Some(_) if ending.has_new_data => Cause::User,

@@ -137,7 +137,7 @@ impl Targeting {
 }
 
 /// Returns the targeting state for an update. Only an update that creates the user makes the user anonymous.
-pub(crate) fn targeting_for_update(user: &mut User, identity: Identity) -> &mut Targeting {
+pub(super) fn targeting_for_update(user: &mut User, identity: Identity) -> &mut Targeting {
     let is_new = user.is_empty();
     let targeting = user.ensure_targeting();
     targeting.is_anonymous = identity == Identity::Anonymous && (is_new || targeting.is_anonymous);

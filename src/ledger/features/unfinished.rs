@@ -114,7 +114,7 @@ pub(crate) fn keep(user: &mut User, context: &Context<'_>, delivery: &Delivery, 
         if ending.state == State::Completed {
             return own.ticks.clear();
         }
-        if delivery.data().is_some() && !ending.is_duplicate && !campaign.repeats_on_request() {
+        if delivery.data().is_some() && !ending.has_duplicate_response && !campaign.repeats_on_request() {
             own.responses.insert((delivery.window, None));
         }
         if !mutant!(DismissalDropsTicks) {

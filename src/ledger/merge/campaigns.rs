@@ -24,7 +24,7 @@ fn current_delivery(user: &User, context: &Context<'_>, number: u64) -> Option<C
 }
 
 /// Returns the participations as items of a merge, which must follow the deliveries and records.
-pub(crate) fn moved_participations(user: &User, context: &Context<'_>) -> Vec<MergeItem> {
+pub(super) fn moved_participations(user: &User, context: &Context<'_>) -> Vec<MergeItem> {
     let moved = |participation: Participation| MergeItem::Participation {
         window: current_delivery(user, context, participation.campaign_number).map(|current| current.window),
         participation,
@@ -33,7 +33,7 @@ pub(crate) fn moved_participations(user: &User, context: &Context<'_>) -> Vec<Me
 }
 
 /// Takes over a participation of a merged ID, whose delivery had this window.
-pub(crate) fn receive_participation(user: &mut User, context: &mut Context<'_>, mut other: Participation, window: Option<WindowId>) {
+pub(super) fn receive_participation(user: &mut User, context: &mut Context<'_>, mut other: Participation, window: Option<WindowId>) {
     let number = other.campaign_number;
     let survivor = current_delivery(user, context, number);
     let both = other
@@ -73,7 +73,7 @@ pub(crate) fn receive_participation(user: &mut User, context: &mut Context<'_>, 
 }
 
 /// Stores the leftovers that only records tell of, before a merge drops some of those.
-pub(crate) fn store_unfinished(user: &mut User, context: &Context<'_>) {
+pub(super) fn store_unfinished(user: &mut User, context: &Context<'_>) {
     let answered = user.settled.iter().filter(|record| record.state != State::Completed && record.has_answers());
     let numbers: BTreeSet<Option<u64>> = answered.map(|record| record.campaign_delivery.map(|past| past.campaign_number)).collect();
     for campaign in numbers.into_iter().filter_map(|number| context.tracked_campaign(number)) {
@@ -82,7 +82,7 @@ pub(crate) fn store_unfinished(user: &mut User, context: &Context<'_>) {
 }
 
 /// Removes the leftovers, and returns them as items of a merge, which must precede the deliveries and records.
-pub(crate) fn move_unfinished(user: &mut User, context: &Context<'_>) -> Vec<MergeItem> {
+pub(super) fn move_unfinished(user: &mut User, context: &Context<'_>) -> Vec<MergeItem> {
     store_unfinished(user, context);
     let mut items = Vec::new();
     for own in Vec::from_iter(user.participations.iter()) {
@@ -96,7 +96,7 @@ pub(crate) fn move_unfinished(user: &mut User, context: &Context<'_>) -> Vec<Mer
 }
 
 /// Adds the leftovers of a merged ID.
-pub(crate) fn receive_unfinished(user: &mut User, context: &Context<'_>, campaign_number: u64, mut other: Unfinished) {
+pub(super) fn receive_unfinished(user: &mut User, context: &Context<'_>, campaign_number: u64, mut other: Unfinished) {
     // The campaign may not have reached this shard yet.
     if let Some(campaign) = context.campaigns.by_number(campaign_number) {
         if !other.is_of_round(campaign, context.at) {
@@ -111,7 +111,7 @@ pub(crate) fn receive_unfinished(user: &mut User, context: &Context<'_>, campaig
 }
 
 /// Removes a merged ID that is being erased from the leftovers and moves.
-pub(crate) fn forget_merged_id(participations: &mut Participations, erased: &UserId) {
+pub(super) fn forget_merged_id(participations: &mut Participations, erased: &UserId) {
     let mut all = Vec::from_iter(participations.iter());
     for unfinished in all.iter_mut().filter_map(|own| own.unfinished.as_mut()) {
         unfinished.responses.retain(|(_, merged_id)| merged_id.as_ref() != Some(erased));
@@ -122,7 +122,7 @@ pub(crate) fn forget_merged_id(participations: &mut Participations, erased: &Use
 
 /// Stores the response of a delivery that a merge brings. It keeps the attributes and times of its entry in
 /// `originals`, if there is one.
-pub(crate) fn receive_response(user: &mut User, context: &mut Context<'_>, from: &UserId, delivery: &mut Delivery, originals: &[Response]) {
+pub(super) fn receive_response(user: &mut User, context: &mut Context<'_>, from: &UserId, delivery: &mut Delivery, originals: &[Response]) {
     let window = delivery.window;
     separate_response(user, context, delivery);
     let Some(Response { key, mut record }) = recording::response_to(user, context, delivery, State::InProgress) else { return };
@@ -150,7 +150,7 @@ fn separate_response(user: &User, context: &mut Context<'_>, incoming: &mut Deli
 
 impl Context<'_> {
     /// Removes the response of an open delivery that a merge has transferred. The target has stored its own copy.
-    pub(crate) fn remove_moved_response(&mut self, delivery: &Delivery) {
+    pub(super) fn remove_moved_response(&mut self, delivery: &Delivery) {
         let has_response = self.settings.version.stores_responses() && delivery.has_answers();
         let collector = self.campaigns.collector_of(&delivery.content, self.settings.version);
         if let Some(Collector { campaign_number: campaign, .. }) = collector.filter(|_| has_response) {

@@ -1,7 +1,7 @@
 //! Decides which delivery or record stays when both IDs of a merge have the same engagement.
 //!
-//! The source's copy is compared with the target's, called `own`. A record is *final* if the delivery was completed,
-//! dismissed or withdrawn. The key of the copy that goes becomes an alias of the one that stays.
+//! The source's copy is compared with the target's, called `own`. The key of the copy that goes becomes an alias of the
+//! one that stays. A record is *final* if it [`ends_other_copy`].
 //!
 //! | Source | Target | Stays | Rule |
 //! |---|---|---|---|
@@ -19,7 +19,7 @@ use crate::ledger::model::{DeviceId, EngagementId, LedgerTime, Scope, State, Win
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::state::buffer::ReplayBuffer;
 use crate::ledger::user::state::request::Origin;
-use crate::ledger::user::state::settled::{is_blocking, is_final};
+use crate::ledger::user::state::settled::{ends_other_copy, is_blocking};
 use crate::ledger::user::state::settled_records::SettledRecords;
 use crate::ledger::user::{Context, Delivery, Ending, Settled, User};
 
@@ -59,7 +59,7 @@ fn compare_record(user: &mut User, context: &mut Context<'_>, record: &mut Settl
 }
 
 fn record_meets_delivery(user: &mut User, context: &mut Context<'_>, record: &mut Settled, index: usize) -> Next {
-    if !is_final(context, record) {
+    if !ends_other_copy(context, record) {
         user.add_record_alias(context, record, user.buffer.get(index).window);
         return Next::Nothing;
     }
@@ -109,7 +109,7 @@ pub(super) fn receive_delivery(user: &mut User, context: &mut Context<'_>, mut d
         match user.reserve_record(context) {
             Ok(()) => user.insert_or_drop(context, delivery, context.settings.merged_buffer()),
             // Without room for a record, the delivery could not be deduplicated later.
-            Err(_) => user.report_ending(context, &delivery, &Ending::because(State::Dropped, Reason::BufferFull)),
+            Err(_) => user.end_without_record(context, &delivery, &Ending::because(State::Dropped, Reason::BufferFull)),
         }
     }
 }
@@ -135,7 +135,7 @@ fn delivery_meets_spread(user: &mut User, context: &mut Context<'_>, delivery: &
     if context.settings.version.merge_keeps_progress() {
         spread::receive_progress(user, context, index, delivery);
     }
-    user.report_ending(context, delivery, &discarded_by_merge());
+    user.end_without_record(context, delivery, &discarded_by_merge());
     Next::Nothing
 }
 
@@ -169,7 +169,7 @@ fn delivery_meets_record(user: &mut User, context: &mut Context<'_>, delivery: &
         requests::supersede(user, context, own);
         return Next::Compare;
     }
-    if is_final(context, own) {
+    if ends_other_copy(context, own) {
         spread::extend_stored_record(user, context, own, delivery.closes_at);
         user.add_key_alias(context, &own.id, delivery.window, own.window);
         discard(user, context, delivery, own.has_response(context));
@@ -189,7 +189,7 @@ fn open_copy(buffer: &ReplayBuffer, id: &EngagementId, scope: Scope, device: Opt
 fn discard(user: &mut User, context: &mut Context<'_>, copy: &Delivery, is_other_answered: bool) {
     let campaign = context.tracked_campaign(copy.content.campaign());
     let is_duplicate = is_other_answered || campaign.is_none_or(|campaign| unfinished::current(user, context, campaign).has_responses());
-    user.report_ending(context, copy, &Ending { is_duplicate, ..discarded_by_merge() });
+    user.end_without_record(context, copy, &Ending { has_duplicate_response: is_duplicate, ..discarded_by_merge() });
 }
 
 /// Returns the position in the publish order. All deliveries and records of one publish share a position.
@@ -240,7 +240,7 @@ pub(super) fn restrict_to_requests(user: &mut User, context: &Context<'_>) {
 
 /// Returns whether a delivery that the user asked for stays open, while the record stays in force.
 fn continues_beside(context: &Context<'_>, delivery: &Delivery, record: &Settled) -> bool {
-    let yields = record.yields_to_request(context.campaigns) || delivery.is_on_demand() && !is_final(context, record);
+    let yields = record.yields_to_request(context.campaigns) || delivery.is_on_demand() && !ends_other_copy(context, record);
     context.settings.version.requests_lapse() && delivery.is_exempt() && yields
 }
 

@@ -440,7 +440,7 @@ fn receive_item(user: &mut User, context: &mut Context<'_>, from: &UserId, item:
 
 /// Returns the ending for the copy that a merge discards.
 pub(super) fn discarded_by_merge() -> Ending {
-    Ending { is_duplicate: true, ..Ending::because(State::Withdrawn, Reason::Merged) }
+    Ending { has_duplicate_response: true, ..Ending::because(State::Withdrawn, Reason::Merged) }
 }
 
 // Names of released versions.

@@ -4,11 +4,11 @@
 use super::{combine, discarded_by_merge};
 use crate::ledger::model::{EngagementId, LedgerTime, Scope, State, WindowId};
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
-use crate::ledger::user::state::settled::{Times, is_blocking, is_final};
+use crate::ledger::user::state::settled::{Times, ends_other_copy, is_blocking};
 use crate::ledger::user::{Context, Delivery, OutcomeSubject, Settled, Spread, User};
 
 /// Receives a spread from the source. It continues only if the target has no copy of its own.
-pub(crate) fn receive_spread(user: &mut User, context: &mut Context<'_>, mut spread: Spread) {
+pub(super) fn receive_spread(user: &mut User, context: &mut Context<'_>, mut spread: Spread) {
     context.reserve_window_id(spread.window);
     let id = spread.id();
     match spread.ended {
@@ -36,7 +36,7 @@ pub(crate) fn receive_spread(user: &mut User, context: &mut Context<'_>, mut spr
 }
 
 /// Transfers a device's progress from the source's delivery to its delivery of the target's spread.
-pub(crate) fn receive_progress(user: &mut User, context: &mut Context<'_>, spread: usize, from: &Delivery) {
+pub(super) fn receive_progress(user: &mut User, context: &mut Context<'_>, spread: usize, from: &Delivery) {
     let (Some(device), id) = (from.device(), from.id()) else { return };
     let own = |user: &User| user.buffer.position(|own| own.is_of(&id) && own.device() == Some(device));
     if own(user).is_none() {
@@ -59,8 +59,9 @@ pub(crate) fn receive_progress(user: &mut User, context: &mut Context<'_>, sprea
 
 /// Extends a device's final record until the remaining spread closes, so that the device does not receive it again.
 /// A spread published after the record's window closed is a new delivery and is ignored.
-pub(crate) fn count_for_spread(user: &User, context: &Context<'_>, record: &mut Settled) {
-    let is_done = context.settings.version.merge_keeps_device_records() && record.scope == Scope::Device && is_final(context, record);
+pub(super) fn count_for_spread(user: &User, context: &Context<'_>, record: &mut Settled) {
+    let is_done =
+        context.settings.version.merge_keeps_device_records() && record.scope == Scope::Device && ends_other_copy(context, record);
     let is_same = |spread: &&Spread| spread.is_of(&record.id) && spread.ended.is_none() && spread.published_at < record.times.closes_at;
     if let Some(spread) = user.spreads.iter().find(is_same).filter(|_| is_done) {
         record.times.closes_at = record.times.closes_at.max(spread.closes_at);
@@ -78,7 +79,7 @@ fn count_records_for_spread(user: &mut User, context: &Context<'_>, id: &Engagem
 }
 
 /// Extends a stored device-scoped record to at least `closes_at`.
-pub(crate) fn extend_stored_record(user: &mut User, context: &Context<'_>, record: &Settled, closes_at: LedgerTime) {
+pub(super) fn extend_stored_record(user: &mut User, context: &Context<'_>, record: &Settled, closes_at: LedgerTime) {
     if context.settings.version.merge_keeps_device_records() && record.scope == Scope::Device && record.times.closes_at < closes_at {
         user.remove_record(context, record);
         user.store_record(&Settled { times: Times { closes_at, ..record.times }, ..record.clone() }, context);
@@ -86,7 +87,7 @@ pub(crate) fn extend_stored_record(user: &mut User, context: &Context<'_>, recor
 }
 
 /// Removes the target's expired spread in favour of the source's open one in `window`.
-pub(crate) fn replace_expired_spread(user: &mut User, context: &Context<'_>, id: &EngagementId, window: WindowId) {
+pub(super) fn replace_expired_spread(user: &mut User, context: &Context<'_>, id: &EngagementId, window: WindowId) {
     let is_expired = |own: &Spread| own.is_of(id) && own.window != window && matches!(own.ended, Some((State::Expired, _)));
     let Some(index) = user.spreads.iter().position(is_expired) else { return };
     // At the record limit, the record that a device finished the source's spread may have been dropped.
@@ -94,7 +95,8 @@ pub(crate) fn replace_expired_spread(user: &mut User, context: &Context<'_>, id:
         return;
     }
     let own = user.spreads.remove(index);
-    let expired: Vec<Settled> = user.settled.of(id).filter(|record| record.window == own.window && !is_final(context, record)).collect();
+    let expired: Vec<Settled> =
+        user.settled.of(id).filter(|record| record.window == own.window && !ends_other_copy(context, record)).collect();
     expired.iter().for_each(|record| user.remove_record(context, record));
     user.add_key_alias(context, id, own.window, window);
 }
@@ -106,7 +108,7 @@ fn withdraw_spread(user: &mut User, context: &mut Context<'_>, id: &EngagementId
     }
     if let Some(own) = user.spreads.iter_mut().find(|own| own.is_of(id)) {
         if own.is_waiting() {
-            context.report(OutcomeKind::Withdrawn, OutcomeSubject::spread(&own, Reason::Merged));
+            context.report(OutcomeKind::Withdrawn, OutcomeSubject::spread(own, Reason::Merged));
         }
         own.ended = Some((State::Withdrawn, Reason::Publisher));
     }

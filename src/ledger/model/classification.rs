@@ -222,7 +222,7 @@ impl Command {
 
     /// Readdresses the command to the merge target `user`. Returns `None` if it applies only to the old ID.
     pub(crate) fn redirected(&self, user: &UserId) -> Option<Command> {
-        let user = self.class().follows_merge.then(|| user.clone())?;
+        let user = user.clone();
         // A link acts for the target, so the target's sign-out revokes it too.
         let posted = |by: &By| By { issued_at: if self.is_from_link() { by.issued_at } else { 0 }, ..By::posted(by.device.clone()) };
         Some(match self.clone() {
@@ -243,7 +243,10 @@ impl Command {
             Command::TestVariant { campaign, variant, .. } => Command::TestVariant { user, campaign, variant },
             Command::StartPicker { .. } => Command::StartPicker { user },
             Command::WithdrawPicker { .. } => Command::WithdrawPicker { user },
-            _ => unreachable!("a command that follows a merge needs an arm here"),
+            _ => {
+                debug_assert!(!self.class().follows_merge, "a command that follows a merge needs an arm here");
+                return None;
+            }
         })
     }
 }

@@ -308,7 +308,7 @@ impl Ack {
         Key { id: self.id.clone(), window: self.window }
     }
 
-    pub(crate) fn is_as_released(&self) -> bool {
+    pub(super) fn is_as_released(&self) -> bool {
         self.revision == 0 && !self.is_dismiss
     }
 }

@@ -8,7 +8,7 @@ use crate::ledger::model::{Content, EngagementId, LedgerTime, Scope, Version};
 use crate::ledger::user::groups::GroupWait;
 use crate::ledger::user::{Delivery, Settled, Spread, User};
 
-pub(crate) fn user_view(user: &User) -> UserView {
+pub(super) fn user_view(user: &User) -> UserView {
     let devices = user.devices.iter().filter(|device| !device.is_link).map(|device| DeviceView {
         device: device.id.clone(),
         connection: device.connection,
@@ -25,17 +25,17 @@ pub(crate) fn user_view(user: &User) -> UserView {
 }
 
 /// Returns the deliveries in open windows, in publish order.
-pub(crate) fn delivery_views(user: &User, campaigns: &Campaigns, at: LedgerTime, version: Version) -> Vec<DeliveryView> {
+pub(super) fn delivery_views(user: &User, campaigns: &Campaigns, at: LedgerTime, version: Version) -> Vec<DeliveryView> {
     views(user, campaigns, at, version, |record| record.times.is_in_open_window(at), |_| true)
 }
 
 /// Returns all stored deliveries, in publish order.
-pub(crate) fn all_delivery_views(user: &User, campaigns: &Campaigns, at: LedgerTime, version: Version) -> Vec<DeliveryView> {
+pub(super) fn all_delivery_views(user: &User, campaigns: &Campaigns, at: LedgerTime, version: Version) -> Vec<DeliveryView> {
     views(user, campaigns, at, version, |_| true, |_| true)
 }
 
 /// Returns all stored deliveries of one engagement ID, in publish order.
-pub(crate) fn engagement_views(
+pub(super) fn engagement_views(
     user: &User,
     campaigns: &Campaigns,
     id: &EngagementId,
@@ -69,7 +69,7 @@ fn views(
 }
 
 /// Returns why a delivery is held back.
-pub(crate) fn waits(user: &User, campaigns: &Campaigns, delivery: &Delivery, at: LedgerTime, version: Version) -> Option<Waits> {
+pub(super) fn waits(user: &User, campaigns: &Campaigns, delivery: &Delivery, at: LedgerTime, version: Version) -> Option<Waits> {
     if !delivery.needs_turn() {
         return (!delivery.may_be_on_screen()).then_some(Waits::App);
     }

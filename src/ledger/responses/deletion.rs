@@ -24,7 +24,7 @@ pub struct Deletion {
     pub key: ResponseKey,
     /// Recognizes the answers that the caller has read. 0 if the record has none.
     pub(crate) hash: u32,
-    /// When the delivery may have settled. This identifies a result that has no [`AnswerSource`].
+    /// When the delivery may have settled. This identifies a result that has no `AnswerSource`.
     pub(crate) settled: RangeInclusive<LedgerTime>,
     /// The time of the response's last outcome is not after this.
     pub(crate) changed_at: LedgerTime,

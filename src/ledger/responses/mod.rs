@@ -1,8 +1,8 @@
 //! Responses: what a user answered in one delivery of a campaign (G11).
 //!
 //! Responses are too numerous to keep in the ledger. The ledger decides what to store and emits a [`ResponseChange`]
-//! for each decision, and every replica applies those changes to its own response store. The ledger never reads the
-//! store, so it stays pure.
+//! for each decision, and every replica applies those changes to its own store (`shard::responses`). The ledger never
+//! reads the store, so it stays pure.
 //!
 //! - `features::recording` decides when a delivery changes its response, and [`deletion`] describes one to remove.
 //! - [`import`] derives responses from outcomes, for the upgrade to rule version 7.

@@ -1,12 +1,14 @@
 //! An ack confirms that a delivery was shown, or that the user finished one of its steps.
 //!
 //! It is matched by its key, and its device need not be a holder. The step never falls, so an ack is safe to repeat.
+//! Commands are applied one at a time. If two devices finish together, the first ack settles the delivery and is
+//! confirmed with `yours`. The second finds only the record, and is confirmed without it.
 
-use super::answers::{report_correction, report_step, reported_data};
-use super::{Context, Delivery, Ending, OutcomeSubject, User};
+use super::answers::{report_correction, report_step};
+use super::{Context, Delivery, Ending, OutcomeSubject, Settled, User};
 use crate::ledger::hooks;
 use crate::ledger::model::reply::{AckReply, Confirm};
-use crate::ledger::model::{Ack, Action, By, DeviceId, State};
+use crate::ledger::model::{Ack, Action, By, DeviceId, Payload, State};
 use crate::ledger::outcomes::outcome::OutcomeKind;
 
 /// What an ack has changed in an open delivery.
@@ -27,19 +29,20 @@ impl User {
     /// Applies an ack or dismiss. If a merge replaced the delivery with its key, it applies to the replacement.
     pub fn ack(&mut self, context: &mut Context<'_>, by: &By, ack: &Ack) -> AckReply {
         match self.resolve_alias(context, &ack.id, ack.window, &by.device) {
-            Some(window) => self.check_ack(context, by, &Ack { window, ..ack.clone() }).about(ack.window),
-            None => self.check_ack(context, by, ack),
+            Some(window) => self.route_ack(context, by, &Ack { window, ..ack.clone() }).about(ack.window),
+            None => self.route_ack(context, by, ack),
         }
     }
 
     /// Rejects the ack, or passes it to the open delivery or the record with its key.
-    fn check_ack(&mut self, context: &mut Context<'_>, by: &By, ack: &Ack) -> AckReply {
+    fn route_ack(&mut self, context: &mut Context<'_>, by: &By, ack: &Ack) -> AckReply {
         let key = ack.key();
         let open = self.buffer.find(&key, &by.device);
         let checks_sign_out = !ack.is_dismiss || open.is_some() || context.settings.version.dismiss_checks_sign_out_first();
         if checks_sign_out && by.issued_at > 0 && self.is_signed_out(by.issued_at) {
             return AckReply::SignedOut { id: key.id, window: key.window };
         }
+        // A survey link has access to only one engagement.
         if !hooks::may_access(self, context, &by.device, &key) {
             return AckReply::Unknown { id: key.id, window: key.window };
         }
@@ -95,6 +98,19 @@ impl User {
             }
         }
     }
+
+    /// Handles an ack or dismiss for a delivery that is not open. Its state stays, but a late answer is kept.
+    fn ack_settled(&mut self, context: &mut Context<'_>, device: &DeviceId, ack: &Ack) -> AckReply {
+        let key = ack.key();
+        let record = self.settled.find(&key, device).map(|record| self.store_late_answer(context, record, device, ack));
+        match record.or_else(|| hooks::find_test_record(self, &key, device)) {
+            None => AckReply::Unknown { id: key.id, window: key.window },
+            Some(record) if ack.step > u32::from(record.steps) => {
+                AckReply::OutOfRange { id: key.id, window: key.window, steps: record.steps }
+            }
+            Some(record) => AckReply::Confirm(confirm_settled(context, &record, device, ack)),
+        }
+    }
 }
 
 fn store_progress(context: &Context<'_>, delivery: &mut Delivery, device: &DeviceId, ack: &Ack, step: u8) -> Progress {
@@ -125,7 +141,7 @@ fn report_progress(context: &mut Context<'_>, delivery: &mut Delivery, device: &
 }
 
 /// Builds the reply to an ack that leaves an open delivery in `state`. `yours` is true if this ack settles it.
-pub(crate) fn confirm(context: &Context<'_>, delivery: &Delivery, state: State, ack: &Ack) -> Confirm {
+pub(super) fn confirm(context: &Context<'_>, delivery: &Delivery, state: State, ack: &Ack) -> Confirm {
     Confirm {
         id: delivery.id(),
         window: delivery.window,
@@ -136,4 +152,22 @@ pub(crate) fn confirm(context: &Context<'_>, delivery: &Delivery, state: State, 
         at: context.at,
         stored: reported_data(context, ack).map(|data| delivery.data() == Some(data)),
     }
+}
+
+fn confirm_settled(context: &Context<'_>, record: &Settled, device: &DeviceId, ack: &Ack) -> Confirm {
+    Confirm {
+        id: record.id.clone(),
+        window: record.window,
+        step: u32::from(record.step),
+        steps: record.steps,
+        state: record.state,
+        yours: record.is_settled_by(device),
+        at: context.at,
+        stored: reported_data(context, ack).map(|data| record.has_data(data)),
+    }
+}
+
+/// Returns the data for which a confirm reports `stored`. Older nodes cannot decode that field.
+fn reported_data<'a>(context: &Context<'_>, ack: &'a Ack) -> Option<&'a Payload> {
+    ack.data.as_ref().filter(|_| context.settings.version.keeps_offline_answers())
 }

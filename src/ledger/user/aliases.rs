@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::state::settled::is_final;
+use super::state::settled::ends_other_copy;
 use super::{Context, Settled, User};
 use crate::ledger::model::{DeviceId, EngagementId, Key, LedgerTime, WindowId};
 
@@ -64,7 +64,7 @@ impl User {
         for now in alias_chain(keys, id, window) {
             let key = Key { id: id.clone(), window: now };
             let record = self.settled.find(&key, device);
-            if self.buffer.find(&key, device).is_some() || record.as_ref().is_some_and(|record| is_final(context, record)) {
+            if self.buffer.find(&key, device).is_some() || record.as_ref().is_some_and(|record| ends_other_copy(context, record)) {
                 return Some(now);
             }
             ended = ended.or(record.map(|_| now));

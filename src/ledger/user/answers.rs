@@ -10,7 +10,6 @@ use super::{Context, Delivery, OutcomeSubject, Settled, User};
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::hooks;
 use crate::ledger::model::engagement::hash_of;
-use crate::ledger::model::reply::{AckReply, Confirm};
 use crate::ledger::model::{Ack, DeviceId, Payload, State, Version};
 use crate::ledger::outcomes::outcome::OutcomeKind;
 
@@ -184,7 +183,7 @@ impl User {
         let sent_revision = record.data.map_or(0, |data| data.sent_revision);
         let newest_revision = context.campaigns.get(&record.id).map_or(0, |campaign| campaign.content_revision).max(sent_revision);
         let revision = answered_revision(ack, sent_revision, newest_revision);
-        hooks::on_late_answer(self, context, &record, ack, revision);
+        hooks::before_late_answer(self, context, &record, ack, revision);
         let subject = OutcomeSubject { revision, ..OutcomeSubject::engagement(record.id.clone(), Some(record.window)) };
         context.report(
             OutcomeKind::Late,
@@ -203,42 +202,11 @@ impl User {
         hooks::after_late_answer(self, context, &record, data, revision);
         record
     }
-
-    /// Handles an ack or dismiss for a delivery that is not open. A settled state never changes, but a late answer is kept.
-    pub(crate) fn ack_settled(&mut self, context: &mut Context<'_>, device: &DeviceId, ack: &Ack) -> AckReply {
-        let key = ack.key();
-        let record = self.settled.find(&key, device).map(|record| self.store_late_answer(context, record, device, ack));
-        match record.or_else(|| hooks::find_test(self, &key, device)) {
-            None => AckReply::Unknown { id: key.id, window: key.window },
-            Some(record) if ack.step > u32::from(record.steps) => {
-                AckReply::OutOfRange { id: key.id, window: key.window, steps: record.steps }
-            }
-            Some(record) => AckReply::Confirm(confirm_settled(context, &record, device, ack)),
-        }
-    }
 }
 
 /// Returns the revision that the client reports. Falls back to `sent` if it reports none, or one that does not exist.
 fn answered_revision(ack: &Ack, sent: u64, newest: u64) -> u64 {
     if (1..=newest).contains(&ack.revision) { ack.revision } else { sent }
-}
-
-fn confirm_settled(context: &Context<'_>, record: &Settled, device: &DeviceId, ack: &Ack) -> Confirm {
-    Confirm {
-        id: record.id.clone(),
-        window: record.window,
-        step: u32::from(record.step),
-        steps: record.steps,
-        state: record.state,
-        yours: record.is_settled_by(device),
-        at: context.at,
-        stored: reported_data(context, ack).map(|data| record.has_data(data)),
-    }
-}
-
-/// Returns the data for which a confirm reports `stored`. Older nodes cannot decode that field.
-pub(crate) fn reported_data<'a>(context: &Context<'_>, ack: &'a Ack) -> Option<&'a Payload> {
-    ack.data.as_ref().filter(|_| context.settings.version.keeps_offline_answers())
 }
 
 pub(super) fn report_step(context: &mut Context<'_>, delivery: &Delivery, device: &DeviceId) {

@@ -83,7 +83,7 @@ impl User {
     }
 
     /// Withdraws single-holder deliveries from hidden devices once another device that can show them is visible.
-    pub(crate) fn move_from_hidden(&mut self, context: &mut Context<'_>) {
+    pub(super) fn move_from_hidden(&mut self, context: &mut Context<'_>) {
         for index in 0..self.buffer.len() {
             let Some(holder) = self.hidden_holder(self.buffer.get(index), context) else { continue };
             let (device, connection, delivery) = (holder.id.clone(), holder.connection, self.buffer.get_mut(index));

@@ -7,7 +7,7 @@ use super::state::settled::REVISED;
 use super::{Context, Delivery, Settled, Spread, User};
 use crate::ledger::model::{Content, Engagement, LedgerTime, Scope, Settings, State, Window, WindowId};
 
-/// An existing delivery with the same key as a publish.
+/// The existing delivery that makes a publish a duplicate.
 pub(crate) struct Duplicate {
     pub window: WindowId,
     pub closes_at: LedgerTime,

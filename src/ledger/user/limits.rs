@@ -44,15 +44,14 @@ impl User {
             // A merge can leave the buffer over its limit. Evict only enough for this delivery, not the whole excess.
             (count_max, bytes_max) = (count_max.max(self.buffered_count()), bytes_max.max(self.buffered_bytes()));
         }
-        let fits = |count: u64, held: u64| {
-            if count + 1 > count_max { Err(ExceededLimit::BufferDeliveries) } else { fits_bytes(held + bytes, bytes_max) }
+        let fits = |count: u64, held: u64| match (count < count_max, held + bytes <= bytes_max) {
+            (false, _) => Err(ExceededLimit::BufferDeliveries),
+            (_, false) => Err(ExceededLimit::BufferBytes),
+            _ => Ok(()),
         };
-        let full = match fits(self.buffered_count(), self.buffered_bytes()) {
-            Ok(()) => return Ok(()),
-            Err(full) => full,
-        };
-        if limits.overflow == Overflow::Reject {
-            return Err(full);
+        let result = fits(self.buffered_count(), self.buffered_bytes());
+        if result.is_ok() || limits.overflow == Overflow::Reject {
+            return result;
         }
         let droppable: Vec<u64> = self.buffer.iter().filter(|delivery| delivery.is_droppable()).map(Delivery::bytes).collect();
         // Deliveries on screen are never dropped. Drop nothing if dropping all the others would not be enough.
@@ -94,10 +93,6 @@ impl User {
     /// Checks the record and memory limits for a campaign delivery. The replay buffer's limits do not apply.
     pub(crate) fn reserve_campaign_delivery(&mut self, context: &Context<'_>) -> Result<(), ExceededLimit> {
         self.reserve_record(context)?;
-        if context.bytes_left < crate::ledger::user::state::DELIVERY_BYTES { Err(ExceededLimit::Ledger) } else { Ok(()) }
+        if context.bytes_left < DELIVERY_BYTES { Err(ExceededLimit::Ledger) } else { Ok(()) }
     }
-}
-
-fn fits_bytes(bytes: u64, bytes_max: u64) -> Result<(), ExceededLimit> {
-    if bytes > bytes_max { Err(ExceededLimit::BufferBytes) } else { Ok(()) }
 }

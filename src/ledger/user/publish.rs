@@ -50,6 +50,7 @@ impl User {
         self.last_sequence += 1;
         context.report(OutcomeKind::Published, OutcomeSubject::engagement(engagement.id.clone(), Some(window.id)));
         let ttl_ends_at = engagement.ttl.map_or(window.closes_at, |ttl| context.at.plus(ttl));
+        // A spread is the template of a delivery. A user-scoped publish uses it once, and does not keep it.
         let spread = Spread {
             sequence: self.last_sequence,
             window: window.id,

@@ -11,15 +11,17 @@ impl User {
     /// Settles a delivery: notifies its holders, reports the outcome and stores a record.
     pub fn settle(&mut self, context: &mut Context<'_>, index: usize, ending: Ending) {
         let delivery = self.buffer.remove(index);
-        self.report_ending(context, &delivery, &ending);
-        if let Some(record) = hooks::before_record(self, context, &delivery, delivery.to_settled(&ending, context)) {
+        self.end_without_record(context, &delivery, &ending);
+        let record = delivery.to_settled(&ending, context);
+        // Only a test has no record to store.
+        if let Some(record) = hooks::record_to_store(self, context, &delivery, record) {
             self.store_record(&record, context);
             hooks::on_settled(self, context, &delivery, &record);
         }
     }
 
     /// Notifies the holders and reports the outcome of a delivery that is not in the replay buffer. Stores no record.
-    pub fn report_ending(&mut self, context: &mut Context<'_>, delivery: &Delivery, ending: &Ending) {
+    pub fn end_without_record(&mut self, context: &mut Context<'_>, delivery: &Delivery, ending: &Ending) {
         let reason = if ending.reason == Some(Reason::Merged) { WithdrawReason::Moved } else { withdraw_reason(ending.state) };
         for holder in delivery.holders() {
             if let Some(connection) = self.devices.connection_to_notify(&holder.device, ending.by.as_ref()) {
@@ -86,15 +88,15 @@ pub(crate) struct Ending {
     /// Whether that message has data that the response lacks.
     pub has_new_data: bool,
     /// Whether a merge discards it in favour of a response that counts.
-    pub is_duplicate: bool,
+    pub has_duplicate_response: bool,
 }
 
 impl Ending {
     pub fn by_user(state: State, by: &By) -> Ending {
-        Ending { state, reason: None, by: Some(by.clone()), has_new_data: false, is_duplicate: false }
+        Ending { state, reason: None, by: Some(by.clone()), has_new_data: false, has_duplicate_response: false }
     }
 
     pub fn because(state: State, reason: Reason) -> Ending {
-        Ending { state, reason: Some(reason), by: None, has_new_data: false, is_duplicate: false }
+        Ending { state, reason: Some(reason), by: None, has_new_data: false, has_duplicate_response: false }
     }
 }

@@ -89,7 +89,7 @@ impl User {
         while !self.buffer.is_empty() {
             self.settle(context, 0, Ending::because(State::Dropped, Reason::UserForgotten));
         }
-        for spread in self.spreads.drain(..).filter(|spread| spread.ended.is_none() && !spread.has_deliveries) {
+        for spread in self.spreads.drain(..).filter(|spread| spread.is_waiting()) {
             context.report(OutcomeKind::Dropped, OutcomeSubject::spread(&spread, Reason::UserForgotten));
         }
         hooks::on_erase(self, context);
