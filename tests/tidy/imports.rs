@@ -121,7 +121,7 @@ fn ledger_imports_only_lower_layers() {
             }
         }
         // A method needs no import, so it would hide a call to a higher layer.
-        if source.code.contains("impl User {") && !is_within(module, "user storage/snapshot") {
+        if source.code.contains("impl User {") && !is_within(module, "user storage") {
             found.push(format!("{}: adds methods to `User`", source.path));
         }
     }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::snapshot::{DecodedUserExtension, UserExtension, append, encode};
+use super::encoding::{DecodedUserExtension, UserExtension, append, encode};
 use crate::ledger::model::{LedgerTime, Millis, UserId, Version};
 use crate::ledger::user::User;
 

@@ -1,7 +1,7 @@
 //! The shard's collections, and their serialization.
 //!
 //! - `store`: the copy-on-write map of users. Start here.
-//! - `cold_users`: compressed chunks of idle users.
+//! - `cold_users`: compressed chunks of idle users, in the same `encoding` as a snapshot.
 //! - `due_index`: users by the time of their next timed work.
 //! - `sign_outs`: keeps an erased user's tokens invalid without keeping the ID.
 //! - [`notes`]: a small replicated key-value store for other modules.
@@ -9,6 +9,7 @@
 
 pub(super) mod store;
 mod cold_users;
+mod encoding;
 pub(super) mod due_index;
 pub(super) mod sign_outs;
 pub mod notes;

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::cold_users::ColdUser;
+use super::encoding::{DecodedUserExtension, UserExtension, encode, read_newer};
 use super::notes::Notes;
 use super::sign_outs::ErasedSignOuts;
 use super::store::{KnownUser, Store};
@@ -20,8 +21,6 @@ use crate::ledger::campaign::collection::Collection;
 use crate::ledger::campaign::registry::{CampaignSnapshot, Campaigns, CampaignsMeta};
 use crate::ledger::campaign::revisions::History;
 use crate::ledger::campaign::team::TeamSettings;
-use crate::ledger::features::participation::Participations;
-use crate::ledger::features::targeting::Targeting;
 use crate::ledger::ledger::{Ledger, UserTotals};
 use crate::ledger::model::content::RecentContents;
 use crate::ledger::model::ids::NoteName;
@@ -31,8 +30,6 @@ use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::outcomes::readers::Readers;
 use crate::ledger::outcomes::segment::Segment;
 use crate::ledger::user::User;
-use crate::ledger::user::state::evaluated_change::EvaluatedChange;
-use crate::ledger::user::state::profile::Profile;
 
 /// The snapshot format of rule version 1. Each later rule version adds one to the format number.
 const RELEASED_FORMAT: u16 = 3;
@@ -228,45 +225,7 @@ fn user_entry(known: &KnownUser<'_>, version: Version) -> Vec<u8> {
     }
 }
 
-/// Serializes the user fields added after rule version 1. Writes nothing for rule version 1.
-pub(crate) struct UserExtension<'a>(pub &'a User, pub Version);
-
-impl Serialize for UserExtension<'_> {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let User { reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at, participations, .. } = self.0;
-        let reset_in = Some(*reset_in).filter(|window| *window != WindowId::default());
-        match self.1 {
-            version if version.uses_original_format() => serializer.serialize_unit(),
-            version if !version.has_extended_user_snapshot() => (reset_in, evaluated_change, profile).serialize(serializer),
-            version if version < Version::TARGETING => {
-                (reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at).serialize(serializer)
-            }
-            version if version < Version::EXPERIMENTS => {
-                (reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at, self.0.targeting()).serialize(serializer)
-            }
-            _ => (reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at, self.0.targeting(), participations)
-                .serialize(serializer),
-        }
-    }
-}
-
-/// The decoded form of [`UserExtension`].
-pub(crate) type DecodedUserExtension =
-    (Option<WindowId>, EvaluatedChange, Option<Box<Profile>>, u64, LedgerTime, Option<Box<Targeting>>, Participations);
-
-/// Decodes a [`DecodedUserExtension`] in the given snapshot format and returns the remaining bytes.
-fn read_newer(bytes: &[u8], format: u16) -> postcard::Result<(DecodedUserExtension, &[u8])> {
-    if format >= format_of(Version::EXPERIMENTS) {
-        return postcard::take_from_bytes(bytes);
-    }
-    let ((reset_in, evaluated_change, profile), rest) = postcard::take_from_bytes(bytes)?;
-    let is_extended = format >= format_of(Version::EXTENDED_USER_SNAPSHOT);
-    let ((tags_issued_at, next_repeat_at), rest) = if is_extended { postcard::take_from_bytes(rest)? } else { (Default::default(), rest) };
-    let (targeting, rest) = if format >= format_of(Version::TARGETING) { postcard::take_from_bytes(rest)? } else { (None, rest) };
-    Ok(((reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at, targeting, Participations::default()), rest))
-}
-
-fn format_of(version: Version) -> u16 {
+pub(crate) fn format_of(version: Version) -> u16 {
     RELEASED_FORMAT + version.0 - Version::RELEASED.0
 }
 
@@ -295,15 +254,6 @@ impl<I: Iterator<Item = Vec<u8>>> Iterator for Chunked<I> {
         }
         if chunk.is_empty() { None } else { Some(chunk) }
     }
-}
-
-pub(super) fn encode(value: &impl Serialize) -> Vec<u8> {
-    // The capacity fits a typical user.
-    append(value, Vec::with_capacity(256))
-}
-
-pub(super) fn append(value: &impl Serialize, bytes: Vec<u8>) -> Vec<u8> {
-    postcard::to_extend(value, bytes).expect("ledger types always serialize")
 }
 
 /// Why a snapshot cannot be restored.
@@ -547,16 +497,6 @@ impl Restore {
 }
 
 impl User {
-    /// Sets the fields that are serialized separately, by [`UserExtension`].
-    pub(crate) fn take_newer(&mut self, newer: DecodedUserExtension) {
-        let (reset_in, targeting);
-        (reset_in, self.evaluated_change, self.profile, self.tags_issued_at, self.next_repeat_at, targeting, self.participations) = newer;
-        self.reset_in = reset_in.unwrap_or_default();
-        if let Some(profile) = &mut self.profile {
-            profile.targeting = targeting;
-        }
-    }
-
     /// Makes equal contents share one allocation.
     fn share_contents(&mut self, recent: &mut RecentContents, campaigns: &Campaigns) {
         let deliveries = self.buffer.iter_mut().map(|delivery| &mut delivery.content);

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::*;
 use crate::ledger::model::{DeviceId, EngagementId, LedgerTime, Scope, State, Version, WindowId};
 use crate::ledger::storage::due_index::DueIndex;
-use crate::ledger::storage::snapshot::{UserExtension, encode};
+use crate::ledger::storage::encoding::{UserExtension, encode};
 use crate::ledger::user::Settled;
 use crate::ledger::user::state::evaluated_change::EvaluatedChange;
 use crate::ledger::user::state::settled::Times;

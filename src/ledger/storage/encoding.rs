@@ -1,0 +1,70 @@
+//! The encoding of a user, which snapshots and cold users share.
+
+use serde::Serialize;
+
+use super::snapshot::format_of;
+use crate::ledger::features::participation::Participations;
+use crate::ledger::features::targeting::Targeting;
+use crate::ledger::model::{LedgerTime, Version, WindowId};
+use crate::ledger::user::User;
+use crate::ledger::user::state::evaluated_change::EvaluatedChange;
+use crate::ledger::user::state::profile::Profile;
+
+/// Serializes the user fields added after rule version 1. Writes nothing for rule version 1.
+pub(crate) struct UserExtension<'a>(pub &'a User, pub Version);
+
+impl Serialize for UserExtension<'_> {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let User { reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at, participations, .. } = self.0;
+        let reset_in = Some(*reset_in).filter(|window| *window != WindowId::default());
+        match self.1 {
+            version if version.uses_original_format() => serializer.serialize_unit(),
+            version if !version.has_extended_user_snapshot() => (reset_in, evaluated_change, profile).serialize(serializer),
+            version if version < Version::TARGETING => {
+                (reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at).serialize(serializer)
+            }
+            version if version < Version::EXPERIMENTS => {
+                (reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at, self.0.targeting()).serialize(serializer)
+            }
+            _ => (reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at, self.0.targeting(), participations)
+                .serialize(serializer),
+        }
+    }
+}
+
+/// The decoded form of [`UserExtension`].
+pub(crate) type DecodedUserExtension =
+    (Option<WindowId>, EvaluatedChange, Option<Box<Profile>>, u64, LedgerTime, Option<Box<Targeting>>, Participations);
+
+/// Decodes a [`DecodedUserExtension`] in the given snapshot format and returns the remaining bytes.
+pub(crate) fn read_newer(bytes: &[u8], format: u16) -> postcard::Result<(DecodedUserExtension, &[u8])> {
+    if format >= format_of(Version::EXPERIMENTS) {
+        return postcard::take_from_bytes(bytes);
+    }
+    let ((reset_in, evaluated_change, profile), rest) = postcard::take_from_bytes(bytes)?;
+    let is_extended = format >= format_of(Version::EXTENDED_USER_SNAPSHOT);
+    let ((tags_issued_at, next_repeat_at), rest) = if is_extended { postcard::take_from_bytes(rest)? } else { (Default::default(), rest) };
+    let (targeting, rest) = if format >= format_of(Version::TARGETING) { postcard::take_from_bytes(rest)? } else { (None, rest) };
+    Ok(((reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at, targeting, Participations::default()), rest))
+}
+
+impl User {
+    /// Sets the fields that are serialized separately, by [`UserExtension`].
+    pub(crate) fn take_newer(&mut self, newer: DecodedUserExtension) {
+        let (reset_in, targeting);
+        (reset_in, self.evaluated_change, self.profile, self.tags_issued_at, self.next_repeat_at, targeting, self.participations) = newer;
+        self.reset_in = reset_in.unwrap_or_default();
+        if let Some(profile) = &mut self.profile {
+            profile.targeting = targeting;
+        }
+    }
+}
+
+pub(super) fn encode(value: &impl Serialize) -> Vec<u8> {
+    // The capacity fits a typical user.
+    append(value, Vec::with_capacity(256))
+}
+
+pub(super) fn append(value: &impl Serialize, bytes: Vec<u8>) -> Vec<u8> {
+    postcard::to_extend(value, bytes).expect("ledger types always serialize")
+}
