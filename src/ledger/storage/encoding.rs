@@ -2,7 +2,6 @@
 
 use serde::Serialize;
 
-use super::snapshot::format_of;
 use crate::ledger::features::participation::Participations;
 use crate::ledger::features::targeting::Targeting;
 use crate::ledger::model::{LedgerTime, Version, WindowId};
@@ -35,18 +34,6 @@ impl Serialize for UserExtension<'_> {
 /// The decoded form of [`UserExtension`].
 pub(crate) type DecodedUserExtension =
     (Option<WindowId>, EvaluatedChange, Option<Box<Profile>>, u64, LedgerTime, Option<Box<Targeting>>, Participations);
-
-/// Decodes a [`DecodedUserExtension`] in the given snapshot format and returns the remaining bytes.
-pub(crate) fn read_newer(bytes: &[u8], format: u16) -> postcard::Result<(DecodedUserExtension, &[u8])> {
-    if format >= format_of(Version::EXPERIMENTS) {
-        return postcard::take_from_bytes(bytes);
-    }
-    let ((reset_in, evaluated_change, profile), rest) = postcard::take_from_bytes(bytes)?;
-    let is_extended = format >= format_of(Version::EXTENDED_USER_SNAPSHOT);
-    let ((tags_issued_at, next_repeat_at), rest) = if is_extended { postcard::take_from_bytes(rest)? } else { (Default::default(), rest) };
-    let (targeting, rest) = if format >= format_of(Version::TARGETING) { postcard::take_from_bytes(rest)? } else { (None, rest) };
-    Ok(((reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at, targeting, Participations::default()), rest))
-}
 
 impl User {
     /// Sets the fields that are serialized separately, by [`UserExtension`].

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::cold_users::ColdUser;
-use super::encoding::{DecodedUserExtension, UserExtension, encode, read_newer};
+use super::encoding::{DecodedUserExtension, UserExtension, encode};
 use super::notes::Notes;
 use super::sign_outs::ErasedSignOuts;
 use super::store::{KnownUser, Store};
@@ -21,6 +21,7 @@ use crate::ledger::campaign::collection::Collection;
 use crate::ledger::campaign::registry::{CampaignSnapshot, Campaigns, CampaignsMeta};
 use crate::ledger::campaign::revisions::History;
 use crate::ledger::campaign::team::TeamSettings;
+use crate::ledger::features::participation::Participations;
 use crate::ledger::ledger::{Ledger, UserTotals};
 use crate::ledger::model::content::RecentContents;
 use crate::ledger::model::ids::NoteName;
@@ -223,6 +224,18 @@ fn user_entry(known: &KnownUser<'_>, version: Version) -> Vec<u8> {
             encode(&(known.id(), &*user, UserExtension(&user, version)))
         }
     }
+}
+
+/// Decodes a [`DecodedUserExtension`] in the given snapshot format and returns the remaining bytes.
+fn read_newer(bytes: &[u8], format: u16) -> postcard::Result<(DecodedUserExtension, &[u8])> {
+    if format >= format_of(Version::EXPERIMENTS) {
+        return postcard::take_from_bytes(bytes);
+    }
+    let ((reset_in, evaluated_change, profile), rest) = postcard::take_from_bytes(bytes)?;
+    let is_extended = format >= format_of(Version::EXTENDED_USER_SNAPSHOT);
+    let ((tags_issued_at, next_repeat_at), rest) = if is_extended { postcard::take_from_bytes(rest)? } else { (Default::default(), rest) };
+    let (targeting, rest) = if format >= format_of(Version::TARGETING) { postcard::take_from_bytes(rest)? } else { (None, rest) };
+    Ok(((reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at, targeting, Participations::default()), rest))
 }
 
 pub(crate) fn format_of(version: Version) -> u16 {

@@ -8,7 +8,7 @@ use crate::ledger::model::{ConnectionId, DeviceId, WithdrawReason};
 /// An attached device and its capacity for more offers.
 pub(crate) struct Candidate {
     pub device: DeviceId,
-    pub(crate) connection: ConnectionId,
+    pub connection: ConnectionId,
     /// Includes one slot beyond `max_in_flight`, which only a requested delivery can take.
     free_slots: usize,
     /// The number of requested deliveries that the device has yet to get.

@@ -1,7 +1,7 @@
 //! The idempotency rule: an engagement ID is delivered to a user once per window.
 //!
-//! A delivery's *key* is its engagement ID and the ID of its window. A publish is a duplicate while the user has an open
-//! delivery of that ID, or a record of one that still blocks it. Otherwise the publish gets a new key.
+//! A delivery's *key* is its engagement ID and the ID of its window. A publish is a duplicate while the user has an
+//! open delivery of that ID, or a record of one that still blocks it. Otherwise the publish gets a new key.
 
 use super::state::settled::REVISED;
 use super::{Context, Delivery, Settled, Spread, User};
@@ -14,7 +14,7 @@ pub(crate) struct Duplicate {
     pub state: State,
     pub step: u32,
     /// `None` if the content is no longer compared.
-    pub(crate) fingerprint: Option<u64>,
+    pub fingerprint: Option<u64>,
     /// `None` if the delivery is settled.
     pub open: Option<Content>,
 }
