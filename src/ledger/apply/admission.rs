@@ -39,8 +39,8 @@ impl Ledger {
         self.counts.ledger_bytes + USER_BYTES + DELIVERY_BYTES > visitor_bytes_max(&self.settings)
     }
 
-    /// Returns whether a visitor's hello from `device`, or an event without one, is accepted. A known visitor can always
-    /// use one device, to finish a delivery.
+    /// Returns whether a visitor's hello from `device`, or an event without one, is accepted. A known visitor can
+    /// always use one device, to finish a delivery.
     pub(crate) fn admits_visitor(&self, id: &UserId, device: Option<&DeviceId>) -> bool {
         let has_slot = |user: &User| user.devices.is_empty() || device.is_none_or(|device| user.devices.get(device).is_some());
         self.has_room_for_visitor() || self.users.hot(id).is_some_and(|user| user.is_visitor() && has_slot(user))

@@ -58,7 +58,8 @@ impl Ledger {
         }
     }
 
-    /// Returns the layouts after a campaign is saved with `spec`. A draft has no responses, so its layouts are left out.
+    /// Returns the layouts after a campaign is saved with `spec`. A draft has no responses, so its layouts are left
+    /// out.
     fn layouts_after(&self, before: Option<&Campaign>, spec: &CampaignSpec, content_revision: u64) -> Layouts {
         let mut layouts = before.map(|before| self.campaigns.stored_layouts(before.number)).unwrap_or_default();
         let before = before.map(|before| (before.spec(), before.content_revision, before.created_at));

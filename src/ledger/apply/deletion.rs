@@ -58,7 +58,8 @@ impl Ledger {
         if deletion.hash == 0 || deletion.part == Part::LeftByMerge {
             return UserAnswers::NoOpenDelivery;
         }
-        // Retention must not take answers that arrived after its read. After a merge, the window may be another response's.
+        // Retention must not take answers that arrived after its read. After a merge, the window may be another
+        // response's.
         let needs_same_answers = is_retention || deletion.part == Part::MovedByMerge;
         let id = &deletion.key.user;
         self.load(id);

@@ -84,7 +84,8 @@ fn is_targeted(subject: &Subject<'_>, context: &Context<'_>, delivery: &Delivery
 }
 
 impl Campaigns {
-    /// Returns whether a delivery's campaign has all the answers that its quota asks for, and the user has not begun it.
+    /// Returns whether a delivery's campaign has all the answers that its quota asks for, and the user has not begun
+    /// it.
     pub fn is_surplus(&self, delivery: &Delivery) -> bool {
         let has_begun = delivery.step > 0 || delivery.data().is_some();
         self.has_filled && !has_begun && self.of(&delivery.content).is_some_and(|stored| stored.snapshot.campaign.is_filled)

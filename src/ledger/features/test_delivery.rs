@@ -1,7 +1,7 @@
 //! Tests of a campaign: a delivery of its payload to one user, which leaves no trace.
 //!
-//! A test has the campaign's ID and its own window, but belongs to no campaign or group. `Delivery::is_test` keeps it out
-//! of outcomes, responses, status queries and deduplication.
+//! A test has the campaign's ID and its own window, but belongs to no campaign or group. `Delivery::is_test` keeps it
+//! out of outcomes, responses, status queries and deduplication.
 
 use super::picker::{PickerView, is_picker};
 use crate::ledger::campaign::experiment::Arm;

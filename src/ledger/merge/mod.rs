@@ -2,8 +2,8 @@
 //!
 //! All state of the source ID moves to the target ID in parts, possibly between shards. Later commands for the source
 //! are redirected to the target. Start with [`MergeStep`] and `apply_step`. `combine` decides which of two copies
-//! stays, `spread` handles device-scoped engagements, and `campaigns` moves assignments and responses. `apply::redirect`
-//! decides which commands for the source reach the target.
+//! stays, `spread` handles device-scoped engagements, and `campaigns` moves assignments and responses.
+//! `apply::redirect` decides which commands for the source reach the target.
 //!
 //! A merge survives a crash at any point:
 //!

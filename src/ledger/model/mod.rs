@@ -1,8 +1,8 @@
 //! The data types that the ledger exchanges with the rest of the server.
 //!
 //! A [`command::Command`] goes in, and a [`reply::Reply`] and a list of [`effect::Effect`]s come out. Read-only queries
-//! return the types in [`view`]. [`version`] defines the rule version gates, and `classification` which commands force an
-//! upgrade. `content` packs an engagement, and `extensible` adds stored fields without breaking older versions.
+//! return the types in [`view`]. [`version`] defines the rule version gates, and `classification` which commands force
+//! an upgrade. `content` packs an engagement, and `extensible` adds stored fields without breaking older versions.
 
 pub mod command;
 mod classification;

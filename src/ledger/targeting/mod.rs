@@ -1,7 +1,7 @@
 //! The values and conditions that decide which users a campaign reaches, and when.
 //!
-//! A [`condition`] tests a user's [`attributes`] and token [`tags`], a [`device`]'s context, or an event's properties. A
-//! [`trigger`] delays a campaign until the user has sent enough matching events.
+//! A [`condition`] tests a user's [`attributes`] and token [`tags`], a [`device`]'s context, or an event's properties.
+//! A [`trigger`] delays a campaign until the user has sent enough matching events.
 
 pub mod number;
 pub mod attributes;

@@ -21,7 +21,8 @@ impl Candidate {
         self.awaited_count -= usize::from(delivery.waiting_requester() == Some(&self.device));
     }
 
-    /// Returns whether the device has capacity, does not hold the delivery yet, and the delivery is not another device's.
+    /// Returns whether the device has capacity, does not hold the delivery yet, and the delivery is not another
+    /// device's.
     fn can_hold(&self, delivery: &Delivery) -> bool {
         let is_requested = delivery.request.as_ref().is_some_and(|request| request.device == self.device) && !mutant!(RequestWaitsForSlot);
         let reserved_count = if is_requested { 0 } else { self.awaited_count.max(1) };

@@ -1,8 +1,8 @@
 //! The data of one user.
 //!
 //! A [`User`] has a replay `buffer` of open deliveries (`delivery`, `request`), the records of `settled` ones,
-//! device-scoped engagements (`spread`), devices (`device`) and an optional [`profile`]. `settled_records`, `packed` and
-//! `device_names` store the records compactly.
+//! device-scoped engagements (`spread`), devices (`device`) and an optional [`profile`]. `settled_records`, `packed`
+//! and `device_names` store the records compactly.
 
 pub(crate) mod buffer;
 pub(crate) mod delivery;
