@@ -32,7 +32,7 @@ def debian(name: str, suite: str, *options: str) -> Path:
     return archive
 
 
-def machine() -> Path:
+def sandbox_system() -> Path:
     """Returns the system on which the engines run."""
     return debian("machine", "trixie", f"--include={ENGINES} {TOOLS}")
 

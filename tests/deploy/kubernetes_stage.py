@@ -14,7 +14,8 @@ CHART = "packaging/helm/engage"
 MANIFEST = "packaging/kubernetes/engage.yaml"
 UPGRADE = "Upgrade or change settings"
 HELM_UPGRADE = f"helm upgrade engage {CHART} --values engage-values.yaml"
-MISSPELT = {"http": {"allowed_origin": "https://app.example.com"}}
+# The correct key is `allowed_origins`.
+MISSPELT_KEY = "allowed_origin"
 
 
 def command(heading: str, containing: str) -> str:
@@ -35,7 +36,7 @@ def adapt(manifest: str, image: str = IMAGE) -> str:
 def wait_until_healthy(pods: int = 3) -> None:
     for number in range(pods):
         wait_for_success(f"kubectl wait --for=condition=Ready pod/engage-{number} && kubectl exec engage-{number} -- engage status --check")
-    assert len(json.loads(output("kubectl exec engage-0 -- engage status --json"))["nodes"]) == pods
+    wait_for(f"{pods} members", lambda: len(json.loads(output("kubectl exec engage-0 -- engage status --json"))["nodes"]) == pods)
 
 
 def install(replacements: dict[str, str]) -> Traffic:
@@ -72,11 +73,11 @@ def crash(pod: str) -> None:
 
 
 def wait_for_stopped_rollout() -> None:
-    wait_for_success(command("If a rollout stops", "kubectl logs") + " | grep -w allowed_origin")
+    wait_for_success(command("If a rollout stops", "kubectl logs") + f" | grep -w {MISSPELT_KEY}")
 
 
 def old_pods_keep_their_settings(traffic: Traffic) -> None:
-    set_values(settings=MISSPELT)
+    set_values(settings={"http": {MISSPELT_KEY: "https://app.example.com"}})
     with traffic:
         shell(command(UPGRADE, "helm upgrade"))
         wait_for_stopped_rollout()
@@ -193,7 +194,7 @@ def tls_cluster_rolls_out() -> None:
 def apply_the_current_manifest(traffic: Traffic) -> None:
     manifest = adapt(MANIFEST)
     with traffic:
-        shell("kubectl apply -f -", manual.substitute(manifest, {"[http]": '[http]\n          allowed_origin = ""'}))
+        shell("kubectl apply -f -", manual.substitute(manifest, {"[http]": f'[http]\n          {MISSPELT_KEY} = ""'}))
         wait_for_stopped_rollout()
         crash("engage-0")
         shell("kubectl apply -f - && kubectl rollout status statefulset/engage", manifest)

@@ -42,7 +42,7 @@ def run_inside(root: Path, command: list[str]) -> int:
             Path(f"/proc/{holder.pid}/{name}").write_text(f"0 {OUTSIDE_UID} 65536")
         enter = ["nsenter", "--user", f"--target={holder.pid}", "unshare", "--mount", "--net", "--pid", "--ipc", "--uts", "--kill-child"]
         environment = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root"}
-        with downloads.machine().open("rb") as archive:
+        with downloads.sandbox_system().open("rb") as archive:
             return subprocess.call([*enter, "current/tests/deploy/sandbox-init", *command], cwd=root, env=environment, stdin=archive)
 
 

@@ -151,9 +151,9 @@ def back_up_and_restore(machines: list[Machine], traffic: Traffic) -> None:
     first.run(manual.substitute(restore, {"s3://my-bucket/engage": "/backups/engage.backup"}))
     for machine in others:
         machine.run(f"sed -i '/^START=/s/$/ --set-aside/' {DEFAULTS}; sudo systemctl start engage")
+    wait_for("all members", lambda: len(traffic.request("/v1/cluster")["nodes"]) == len(machines))
     first.wait_until(IS_HEALTHY)
     on_all(others, lambda machine: machine.run(f"sed -i 's/ --set-aside//' {DEFAULTS}"))
-    assert len(traffic.request("/v1/cluster")["nodes"]) == len(machines)
     assert traffic.deliveries("after-backup") == [], "the cluster does not run on the restored data"
 
 
