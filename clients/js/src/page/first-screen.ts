@@ -1,8 +1,9 @@
 /**
  * The screen before the click. It looks like the survey's first question, but sends nothing.
  */
-import { type DraftStore, hasInput } from "../ui/answers.ts";
+import { hasInput } from "../ui/answers.ts";
 import { make } from "../ui/dom.ts";
+import type { DraftStore } from "../ui/draft.ts";
 import type { Survey } from "../ui/payload.ts";
 import { shuffled } from "../ui/questions.ts";
 import { createField } from "../ui/survey-field.ts";

@@ -2,7 +2,7 @@
  * Shows a delivery in the built-in survey view.
  */
 import type { Confirmed, Delivery } from "../types.ts";
-import type { DraftStore } from "../ui/answers.ts";
+import type { DraftStore } from "../ui/draft.ts";
 import type { Question, Survey } from "../ui/payload.ts";
 import { createSurvey, type SurveyView } from "../ui/survey.ts";
 import type { Subject } from "../ui/view.ts";

@@ -4,7 +4,7 @@
 import { connect } from "../engage.ts";
 import type { Confirmed, Delivery, EngageError, State, Transport, WithdrawReason } from "../types.ts";
 import { linkSchemes } from "../ui/dom.ts";
-import { draftOf, pruneDrafts } from "../ui/drafts.ts";
+import { draftOf, pruneDrafts } from "../ui/draft-storage.ts";
 import { canDraw } from "../ui/payload.ts";
 import type { FirstAnswer } from "./first-answer.ts";
 import { showForm } from "./form.ts";

@@ -27,8 +27,11 @@ let closeLatest: (() => void) | undefined;
 const isInView = (event: Event): boolean =>
   event.composedPath().some((target) => (target as Element).localName === "engage-view");
 
-/** Adds the route of a hash router. Queries are left out, because they may hold private values. */
-const pageOf = (path: string): string => barePath(path) + (isHashRoute(path) ? "" : (/^#!?\/[^?]*/.exec(location.hash)?.[0] ?? ""));
+/**
+ * Returns a `where` pattern for this page, without queries, which may hold private values. Unlike `$page`, it keeps the
+ * rest of a hash route, because a shortened pattern would not match.
+ */
+const wherePatternOf = (path: string): string => barePath(path) + (isHashRoute(path) ? "" : (/^#!?\/[^?]*/.exec(location.hash)?.[0] ?? ""));
 
 /** Runs the picker until the delivery ends or `stopped` aborts. `path` returns the app's current path. */
 export function pick(delivery: Delivery, path: () => string, stopped: AbortSignal): void {
@@ -55,7 +58,7 @@ export function pick(delivery: Delivery, path: () => string, stopped: AbortSigna
 
   function select(element: Element | null | undefined): void {
     if (!element || !isPickable(element)) return;
-    state.selected = { element, page: pageOf(path()), ...describe(element) };
+    state.selected = { element, page: wherePatternOf(path()), ...describe(element) };
     update();
   }
 

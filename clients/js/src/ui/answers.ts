@@ -7,24 +7,15 @@ import type { Question } from "./payload.ts";
 export type Answer = number | string | readonly string[] | null;
 export type Answers = Record<string, Answer>;
 
-/** The state of an unfinished survey, including the input that is not yet acked. */
-export interface Draft {
-  /** The delivery's data when the draft was saved. An answer that has changed since came from another device. */
-  readonly data?: unknown;
-  /** The highest step so far. The server ignores the data of a lower one. */
-  readonly highest?: number;
-  /** The answers of the finished pages, also on branches that the user has left. Defaults to `data`. */
-  readonly given?: Answers;
-  /** The input that differs from those answers. */
-  readonly input: Answers;
-  /** The ID of the current page's first question. */
-  readonly page?: string | undefined;
-}
+/** Returns a copy without a prototype, because a question's ID may be `constructor`. */
+export const copyOf = (answers: unknown): Answers => Object.assign(Object.create(null), answers);
 
-export interface DraftStore {
-  read(): Draft | undefined;
-  /** Without a draft, removes the stored one. */
-  write(draft?: Draft): void;
+/** Copies `answers` into each target. An answer without a write-in removes the earlier write-in. */
+export function applyAnswers(answers: Answers, ...targets: readonly Answers[]): void {
+  for (const target of targets) {
+    for (const id in answers) delete target[`${id}.other`];
+    Object.assign(target, answers);
+  }
 }
 
 /** Returns the answers of `after` that differ from those of `before`. A choice and its write-in count as one answer. */

@@ -8,7 +8,7 @@ import { createAnnouncer } from "./announcer.ts";
 import { createAttempts } from "./attempts.ts";
 import { countDelay, delayLeftMs, delayMs } from "./delay.ts";
 import { heading, linkSchemes } from "./dom.ts";
-import { draftOf, pruneDrafts } from "./drafts.ts";
+import { draftOf, pruneDrafts } from "./draft-storage.ts";
 import { isolateViews } from "./events.ts";
 import { isPicker, loadPicker } from "./load-picker.ts";
 import { routeLinks } from "./navigation.ts";
@@ -275,7 +275,7 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
     const drafts = draftOf(engage, delivery);
     const view = createView({
       ...{ subject: delivery, panel, isPreview: false, drafts, activity, speech, request, openCampaign, look },
-      path: () => pageOf(options.path?.() ?? location.pathname + location.hash),
+      pageToRecord: () => pageOf(options.path?.() ?? location.pathname + location.hash),
       over: () => remove(delivery),
       announce: () => announce(panel),
       expectReturn: () => opener.expect(delivery.id),

@@ -6,7 +6,7 @@ import { type GetToken, watchUser } from "../user-watch.ts";
 import { connect, type VisitorOptions } from "../visitors.ts";
 import { withCalls } from "../with-calls.ts";
 import { complain } from "./complain.ts";
-import { clearDrafts } from "./drafts.ts";
+import { clearDrafts } from "./draft-storage.ts";
 import { show, type ShowOptions } from "./show.ts";
 
 /** The pause before replacing a client that closed as `merged` or `other_user`. It doubles each time. */

@@ -2,8 +2,9 @@
  * A survey's state: the answers, the current page and the way to it. Each question is a step. Every ack has all answers
  * so far, so that another device can continue.
  */
-import { type Answer, type Answers, changedAnswers, type Draft, fits, fitted, following, hasInput, wayFrom } from "./answers.ts";
+import { type Answer, type Answers, applyAnswers, changedAnswers, copyOf, fits, fitted, following, wayFrom } from "./answers.ts";
 import { make, redraw } from "./dom.ts";
+import { type Draft, mergeDraft, unsentInput } from "./draft.ts";
 import { formatNumber } from "./numbers.ts";
 import type { Question, Survey } from "./payload.ts";
 import { asksNumber, numberLangs, shuffled } from "./questions.ts";
@@ -18,18 +19,16 @@ const SPARE_BYTES = 48;
 /** The last question stays for this long while its answer is being saved. Then the view reports that it is not sent. */
 const SAVE_WAIT_MS = 1000;
 
-const copyOf = (answers: unknown): Answers => Object.assign(Object.create(null), answers);
-
 export interface SurveyView extends View {
   /** Sends a new answer to the first question, and continues at the first open question of its branch. A shared page stays open. */
   answerFirst(answer: Answers): void;
 }
 
-export function createSurvey({ subject, panel, speech: speechOf, isPreview, drafts, path, over }: Stage): SurveyView {
+export function createSurvey({ subject, panel, speech: speechOf, isPreview, drafts, pageToRecord, over }: Stage): SurveyView {
   const { element } = panel;
-  /** What was answered or skipped, also in a branch that was left. */
+  /** The answers of the finished pages, also on branches that the user has left. */
   let given: Answers;
-  /** The same with what was typed since, and not sent: this stands in the fields. */
+  /** Those answers, with the unsent input applied. The controls start with these values. */
   let known: Answers;
   /** The questions as they were drawn last: those of the payload may be others since. */
   let drawn: readonly Question[];
@@ -45,33 +44,30 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
   /** The draft starts with the first input. It outlasts the acks, which a page in the back/forward cache misses. */
   let hasDraft = false;
   let isDone = false;
+  /** Keeps the order of shuffled choices between redraws. */
   const ranks = new Map<string, number>();
 
   const payload = (): Survey => subject.payload as Survey;
   const questions = (): readonly Question[] => payload().questions;
   const page = (): Question[] => pageAt(questions(), at);
 
-  /** Continues from the delivery's data and a draft. Answers that have changed since the draft replace those of the draft. */
+  /** Continues from the delivery's data and a draft. */
   const resume = (draft?: Draft, data = subject.data): void => {
-    const newer = changedAnswers(copyOf(draft?.data), copyOf(data));
+    const merged = mergeDraft(draft, data);
+    given = merged.given;
+    known = merged.known;
     acked = data;
     highest = Math.max(highest, draft?.highest ?? 0);
-    given = copyOf(draft?.given ?? draft?.data);
-    known = copyOf(given);
-    take(draft?.input ?? {}, known);
-    if (draft && hasInput(known)) subject.markStarted?.();
-    const isAhead = Object.keys(newer).some((id) => !(id in given));
-    take(newer, given, known);
+    if (merged.isStarted) subject.markStarted?.();
     seek();
-    const earlier = trail.find((index) => questions()[index]?.id === draft?.page);
-    if (earlier !== undefined && !isAhead) turnTo(earlier);
+    const earlier = trail.find((index) => questions()[index]?.id === merged.page);
+    if (earlier !== undefined) turnTo(earlier);
   };
 
   const toDraft = (): Draft => {
     const current = copyOf(known);
-    take(typed(), current);
-    const input = Object.entries(changedAnswers(given, current)).filter(([id, answer]) => answer !== null || id in given);
-    return { data: acked, highest, given: { ...given }, input: Object.fromEntries(input), page: questions()[at]?.id };
+    applyAnswers(typed(), current);
+    return { data: acked, highest, given: { ...given }, input: unsentInput(given, current), page: questions()[at]?.id };
   };
 
   const saveDraft = (): void => {
@@ -100,14 +96,6 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     turnTo(trail.find((index) => isOpen(questions()[index] as Question)) ?? Math.max(...trail));
   };
 
-  /** Takes over answers; a choice that has no words of their own has none any more. */
-  const take = (answers: Answers, ...places: readonly Answers[]): void => {
-    for (const all of places) {
-      for (const id in answers) delete all[`${id}.other`];
-      Object.assign(all, answers);
-    }
-  };
-
   const typed = (): Answers => (form && !isDone ? form.input() : {});
 
   /** Of the questions on the way here, and, for who has gone back, of those that they have answered further along it; of no others. */
@@ -127,7 +115,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
   /** Returns the data of an ack. `$page` is the page on which the user first answered, also if that was on another device. */
   const response = (speech: Speech): Answers => {
     if (payload().record_page !== true) return fitted(answers(speech));
-    given.$page ??= path?.() ?? null;
+    given.$page ??= pageToRecord?.() ?? null;
     return fitted({ ...answers(speech), ...(given.$page && { $page: given.$page }) });
   };
 
@@ -136,7 +124,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     for (const [id, selected] of Object.entries(form?.selections() ?? {})) {
       const wasChosen = id in given && page().some((question) => question.id === id && question.type !== "info");
       if ([selected].flat().includes("other")) given[id] = selected;
-      else if (selected !== null || wasChosen) take({ [id]: selected }, given);
+      else if (selected !== null || wasChosen) applyAnswers({ [id]: selected }, given);
     }
   };
 
@@ -181,7 +169,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
   const goOn = (speech: Speech, pageAnswers: Answers): void => {
     if (isDone) return;
     markStarted();
-    take(pageAnswers, given, known);
+    applyAnswers(pageAnswers, given, known);
     for (const { id } of page()) {
       trail.push(at);
       at = following(questions(), at, pageAnswers[id] as Answer);
@@ -205,12 +193,12 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
   const hasRoom = (speech: Speech, input: Answers, typingIn?: Question): boolean => {
     const all = answers(speech);
     const open = questions().filter(({ id }, index) => typingIn && index >= at && id !== typingIn.id && !(id in all) && (input[id] ?? null) === null);
-    take(input, all);
+    applyAnswers(input, all);
     return fits(all, open.reduce((sum, { id }) => sum + id.length + SPARE_BYTES, 0));
   };
 
   const back = (): void => {
-    take(typed(), known);
+    applyAnswers(typed(), known);
     turnTo(trail[trail.length - 1] as number);
     draw(true);
   };
@@ -248,7 +236,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
   const followEdit = (): boolean => {
     const indexesOf = (earlier: readonly (Question | undefined)[]): number[] =>
       earlier.map((one) => questions().findIndex(({ id }) => id === one?.id)).filter((index) => index >= 0);
-    take(typed(), known);
+    applyAnswers(typed(), known);
     const [now] = indexesOf(pageAt(drawn, at));
     trail = indexesOf(trail.map((index) => drawn[index]));
     if (now === undefined) seek();
@@ -285,7 +273,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
       // An introduction has no answer to replace, so the survey resumes where it was.
       if (first.type === "info" && first.id in given) return;
       markStarted();
-      take(answer, known);
+      applyAnswers(answer, known);
       [at, trail] = [0, []];
       draw(true);
       const valid = form?.validate(1);
@@ -293,7 +281,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
       if (!valid) return;
       const speech = speechOf(payload());
       if (page().length > 1) {
-        take(valid, given);
+        applyAnswers(valid, given);
         save(speech, 1);
         return saveDraft();
       }

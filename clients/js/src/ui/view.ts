@@ -3,9 +3,9 @@
  */
 import type { Delivery } from "../types.ts";
 import type { Activity } from "./activity.ts";
-import type { DraftStore } from "./answers.ts";
 import type { Report } from "./attempts.ts";
 import { icon, link, make } from "./dom.ts";
+import type { DraftStore } from "./draft.ts";
 import { markdown } from "./markdown.ts";
 import type { Panel } from "./panel.ts";
 import type { Image, Payload, Texts } from "./payload.ts";
@@ -34,7 +34,7 @@ export interface Stage {
   readonly activity?: Activity;
   speech(payload: Payload): Speech;
   /** Returns the app's page, as `$page` records it. Absent in a preview, in a WebView and on the survey page. */
-  path?(): string;
+  pageToRecord?(): string;
   /** Requests a campaign. Absent in a preview. */
   request?(id: string, report: Report): void;
   /** Shows a toast unless this view is back on screen soon. */

@@ -1,8 +1,8 @@
 /**
  * Shows one banner, toast, modal or survey, and reports the user's actions and the view's size to the host.
  */
-import type { DraftStore, Draft as SurveyDraft } from "../ui/answers.ts";
 import { heading, listen } from "../ui/dom.ts";
+import type { DraftStore, Draft as SurveyDraft } from "../ui/draft.ts";
 import { createMessage } from "../ui/message.ts";
 import { createPanel } from "../ui/panel.ts";
 import { type Payload, slotOf } from "../ui/payload.ts";

@@ -3,7 +3,7 @@
  */
 import type { Engage, State } from "../types.ts";
 import { type Key, keyOf, type ServerMessage } from "../wire.ts";
-import type { Draft, DraftStore } from "./answers.ts";
+import type { Draft, DraftStore } from "./draft.ts";
 
 const STORAGE_KEY = "engage:drafts";
 const KEEP_MS = 24 * 3600_000;
