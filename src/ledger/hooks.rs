@@ -52,7 +52,8 @@ pub(super) fn may_hold(user: &User, context: &Context<'_>, delivery: &Delivery) 
         && !is_ineligible_for(user, context, delivery)
 }
 
-/// Runs just before an offer. Returns whether a follow-up tests the campaign, and so needs another pass.
+/// Runs just before an offer. Returns `true` if `make_offers` must run another pass, because the offer can make the
+/// user eligible for a follow-up.
 pub(super) fn on_offer(user: &mut User, context: &mut Context<'_>, index: usize) -> bool {
     experiments::switch_to_winner(user, context, index);
     let delivery = user.buffer.get(index);

@@ -39,7 +39,7 @@ impl Ledger {
             let is_hot = matches!(stored, KnownUser::Hot(..));
             ensure(is_hot || user.is_packable(), || format!("user {id} is cold but not idle"))?;
             expected.update_indexes(id, UserTotals::default(), UserTotals::of(&user));
-            expected.index_kept_ids(id, user.kept_ids().cloned());
+            expected.index_merge_target(id, user.kept_ids().cloned());
         }
         expected.expiry = DueIndex::default();
         expected.expiry.follow(Some(self.users.dues()));
@@ -52,7 +52,7 @@ impl Ledger {
         }
         ensure(expected.expiry == self.expiry, || "the expiry index does not match the users' due times".to_string())?;
         ensure(expected.connected == self.connected, || "the index of connected users does not match the users".to_string())?;
-        let merges = |ledger: &Ledger| (ledger.merging.clone(), ledger.merged_count, ledger.kept_merges.clone());
+        let merges = |ledger: &Ledger| (ledger.merging.clone(), ledger.merged_count, ledger.merge_targets.clone());
         ensure(merges(&expected) == merges(self), || "the merge indexes do not match the users".to_string())?;
         ensure(self.users.len() as u64 == self.counts.users, || "the store's user count does not match the ledger's".to_string())
     }

@@ -52,7 +52,7 @@ pub struct Ledger {
     /// Derived index of the users with a merge in progress.
     pub(super) merging: BTreeSet<UserId>,
     /// Derived index of each merged ID that has responses, with its user. `None` occurs only as the start of a range.
-    pub(super) kept_merges: BTreeSet<(UserId, Option<UserId>)>,
+    pub(super) merge_targets: BTreeSet<(UserId, Option<UserId>)>,
     /// Derived count of the users that were merged into another ID. Usually 0, which saves a lookup per command.
     pub(super) merged_count: u64,
     /// Derived sums over all users.

@@ -1,7 +1,7 @@
 //! Applies the deletion of responses, and removes expired answers from the outcome log.
 
 use crate::ledger::campaign::Campaign;
-use crate::ledger::features::deletion::{self, UserAnswers};
+use crate::ledger::features::deletion::{self, AnswerDeletion};
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::{Effect, LedgerTime, Reply};
 use crate::ledger::outcomes::outcome::Outcome;
@@ -36,11 +36,11 @@ impl Ledger {
         let Some(campaign) = self.campaigns.by_number(deletion.key.campaign).cloned() else { return };
         let answers = self.delete_user_answers(&campaign, &deletion, cutoff.is_some(), effects);
         // Only an open delivery takes its response along in a merge.
-        if deletion.part == Part::MovedByMerge && answers != UserAnswers::DeletedFromOpenDelivery {
+        if deletion.part == Part::MovedByMerge && answers != AnswerDeletion::DeletedFromOpenDelivery {
             return;
         }
         // Earlier outcomes are cleared by their age.
-        if answers != UserAnswers::Changed && cutoff.is_none_or(|cutoff| deletion.has_outcomes_after(cutoff)) {
+        if answers != AnswerDeletion::Changed && cutoff.is_none_or(|cutoff| deletion.has_outcomes_after(cutoff)) {
             let ResponseKey { user, window, .. } = &deletion.key;
             let times = cutoff.map_or(LedgerTime(0)..=self.now, |cutoff| cutoff..=deletion.changed_at);
             self.outcomes.clear_data(times, Some(user), |outcome| outcome.id == *campaign.id() && outcome.window == Some(*window));
@@ -54,9 +54,9 @@ impl Ledger {
         deletion: &Deletion,
         is_retention: bool,
         effects: &mut Vec<Effect>,
-    ) -> UserAnswers {
+    ) -> AnswerDeletion {
         if deletion.hash == 0 || deletion.part == Part::LeftByMerge {
-            return UserAnswers::NoOpenDelivery;
+            return AnswerDeletion::NoOpenDelivery;
         }
         // Retention must not take answers that arrived after its read. After a merge, the window may be another
         // response's.
@@ -66,20 +66,20 @@ impl Ledger {
         let answers = self.with_user(id, effects, |user, context| {
             let is_changed = deletion::hash_of_answers(user, campaign, deletion).is_some_and(|hash| hash != deletion.hash);
             let answers = if needs_same_answers && is_changed {
-                UserAnswers::Changed
+                AnswerDeletion::Changed
             } else {
                 deletion::delete_delivery_data(user, context, campaign, deletion)
             };
             if context.settings.version.deletes_exactly() {
                 deletion::delete_result(user, context, campaign, deletion, answers);
-                deletion::delete_leftovers(user, context, campaign, deletion, answers);
-            } else if answers != UserAnswers::Changed {
+                deletion::delete_ticks_and_moves(user, context, campaign, deletion, answers);
+            } else if answers != AnswerDeletion::Changed {
                 deletion::delete_participation_by_time(user, context, campaign, deletion, answers);
             }
             answers
         });
         self.users.mark_packable(id);
-        answers.unwrap_or(UserAnswers::NoOpenDelivery)
+        answers.unwrap_or(AnswerDeletion::NoOpenDelivery)
     }
 
     /// Clears the data of about one segment of the campaigns' expired outcomes. Returns whether more remain.

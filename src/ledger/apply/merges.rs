@@ -50,25 +50,25 @@ impl Ledger {
         reply.unwrap_or(MergeReply::Unknown)
     }
 
-    /// Adds a user's entries to `kept_merges`.
-    pub(in crate::ledger) fn index_kept_ids(&mut self, id: &UserId, kept: impl IntoIterator<Item = UserId>) {
-        self.kept_merges.extend(kept.into_iter().map(|from| (from, Some(id.clone()))));
+    /// Adds a user's entries to `merge_targets`.
+    pub(in crate::ledger) fn index_merge_target(&mut self, id: &UserId, kept: impl IntoIterator<Item = UserId>) {
+        self.merge_targets.extend(kept.into_iter().map(|from| (from, Some(id.clone()))));
     }
 
     /// Runs a merge step, which is the only way for a user's kept IDs to change, and updates their index.
     pub(in crate::ledger) fn reindexing_kept_ids<R>(&mut self, id: &UserId, step: impl FnOnce(&mut Ledger) -> R) -> R {
         let kept = |ledger: &Ledger| Vec::from_iter(ledger.users.hot(id).into_iter().flat_map(User::kept_ids).cloned());
         for from in kept(self) {
-            self.kept_merges.remove(&(from, Some(id.clone())));
+            self.merge_targets.remove(&(from, Some(id.clone())));
         }
         let result = step(self);
-        self.index_kept_ids(id, kept(self));
+        self.index_merge_target(id, kept(self));
         result
     }
 
     /// Returns this shard's users into whom an ID with stored responses was merged.
     pub(crate) fn merge_targets(&self, id: &UserId) -> Vec<UserId> {
-        let entries = self.kept_merges.range((id.clone(), None)..).take_while(|(from, _)| from == id && !mutant!(MergeTargetNotFound));
+        let entries = self.merge_targets.range((id.clone(), None)..).take_while(|(from, _)| from == id && !mutant!(MergeTargetNotFound));
         entries.filter_map(|(_, target)| target.clone()).collect()
     }
 

@@ -28,9 +28,9 @@ impl AnswerSource {
         Some(AnswerSource { window: record.window, hash: record.data?.hash, is_from_merged_id: false })
     }
 
-    fn is_deleted_by(self, deletion: &Deletion, answers: UserAnswers) -> bool {
+    fn is_deleted_by(self, deletion: &Deletion, answers: AnswerDeletion) -> bool {
         let is_same = match deletion.part {
-            Part::Whole => self.hash == deletion.hash || !self.is_from_merged_id && answers != UserAnswers::Changed,
+            Part::Whole => self.hash == deletion.hash || !self.is_from_merged_id && answers != AnswerDeletion::Changed,
             Part::MovedByMerge | Part::LeftByMerge => self.hash == deletion.hash && self.is_from_merged_id,
         };
         is_same && self.window == deletion.key.window && !mutant!(DeletionKeepsResult) || mutant!(DeletionForgetsOthers)
@@ -39,7 +39,7 @@ impl AnswerSource {
 
 /// The result of deleting the answers that a user's state holds.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum UserAnswers {
+pub(crate) enum AnswerDeletion {
     /// They differ from those that the caller has read, and are kept.
     Changed,
     DeletedFromOpenDelivery,
@@ -58,7 +58,7 @@ pub(crate) fn hash_of_answers(user: &User, campaign: &Campaign, deletion: &Delet
     }
 }
 
-pub(crate) fn delete_delivery_data(user: &mut User, context: &mut Context<'_>, campaign: &Campaign, deletion: &Deletion) -> UserAnswers {
+pub(crate) fn delete_delivery_data(user: &mut User, context: &mut Context<'_>, campaign: &Campaign, deletion: &Deletion) -> AnswerDeletion {
     let window = deletion.key.window;
     let open = user.buffer.position(|delivery| delivery.is_of(campaign.id()) && delivery.window == window);
     if let Some(index) = open {
@@ -70,7 +70,7 @@ pub(crate) fn delete_delivery_data(user: &mut User, context: &mut Context<'_>, c
         user.store_record(&Settled { data: Some(SettledData::deleted(record.data)), ..record }, context);
     }
     user.remove_key_alias(campaign.id(), window);
-    if open.is_some() { UserAnswers::DeletedFromOpenDelivery } else { UserAnswers::NoOpenDelivery }
+    if open.is_some() { AnswerDeletion::DeletedFromOpenDelivery } else { AnswerDeletion::NoOpenDelivery }
 }
 
 /// Guesses whether a result without a source has the response's answers.
@@ -78,16 +78,16 @@ fn may_be_result_of(
     participations: &Participations,
     context: &Context<'_>,
     deletion: &Deletion,
-    answers: UserAnswers,
+    answers: AnswerDeletion,
     result: &CampaignResult,
 ) -> bool {
     let unfinished = participations.get(deletion.key.campaign).unfinished;
     unfinished.is_some_and(|own| own.has_response(deletion.key.window))
         || deletion.settled.contains(&result.at)
-        || answers == UserAnswers::DeletedFromOpenDelivery && result.at == context.at
+        || answers == AnswerDeletion::DeletedFromOpenDelivery && result.at == context.at
 }
 
-pub(crate) fn delete_result(user: &mut User, context: &Context<'_>, campaign: &Campaign, deletion: &Deletion, answers: UserAnswers) {
+pub(crate) fn delete_result(user: &mut User, context: &Context<'_>, campaign: &Campaign, deletion: &Deletion, answers: AnswerDeletion) {
     let Some(result) = user.participations.get(campaign.number).result else { return };
     let is_other_source = |record: Settled| record.times.settled_at == result.at && record.has_response(context);
     let is_own = match result.source {
@@ -104,13 +104,19 @@ pub(crate) fn delete_result(user: &mut User, context: &Context<'_>, campaign: &C
 }
 
 /// Removes the response from those that count, with its moves, and with the ticks unless a later one has them.
-pub(crate) fn delete_leftovers(user: &mut User, context: &Context<'_>, campaign: &Campaign, deletion: &Deletion, answers: UserAnswers) {
+pub(crate) fn delete_ticks_and_moves(
+    user: &mut User,
+    context: &Context<'_>,
+    campaign: &Campaign,
+    deletion: &Deletion,
+    answers: AnswerDeletion,
+) {
     // Retention keeps a response that has got new answers.
-    if answers == UserAnswers::Changed && deletion.part == Part::Whole {
+    if answers == AnswerDeletion::Changed && deletion.part == Part::Whole {
         return;
     }
     let window = deletion.key.window;
-    let is_open = answers == UserAnswers::DeletedFromOpenDelivery;
+    let is_open = answers == AnswerDeletion::DeletedFromOpenDelivery;
     let is_merged = deletion.part == Part::MovedByMerge && !is_open;
     let is_successor = |record: Settled| record.window >= window && record.state != State::Completed && record.has_response(context);
     // A merge pools the ticks of both IDs and of a discarded copy, which has no record. No response has them all.
@@ -134,14 +140,14 @@ pub(crate) fn delete_participation_by_time(
     context: &Context<'_>,
     campaign: &Campaign,
     deletion: &Deletion,
-    answers: UserAnswers,
+    answers: AnswerDeletion,
 ) {
     let result = user.participations.get(campaign.number).result;
     let is_own = result.is_some_and(|result| may_be_result_of(&user.participations, context, deletion, answers, &result));
     user.participations.update(campaign.number, |own| {
         own.result.iter_mut().filter(|_| is_own).for_each(CampaignResult::delete_answers);
         if let Some(unfinished) = &mut own.unfinished
-            && (unfinished.has_response(deletion.key.window) || answers == UserAnswers::DeletedFromOpenDelivery)
+            && (unfinished.has_response(deletion.key.window) || answers == AnswerDeletion::DeletedFromOpenDelivery)
         {
             unfinished.ticks.clear();
         }

@@ -1,7 +1,7 @@
 //! Finds the answers that a merge has separated from their response, also after the redirect has ended.
 //!
 //! - A settled response stays under the old ID, while its remembered answers move. The target keeps that ID
-//!   permanently, and `Ledger::kept_merges` indexes those entries.
+//!   permanently, and `Ledger::merge_targets` indexes those entries.
 //! - An open response moves, while its outcomes stay under the old ID. The target keeps a [`Move`] until the response
 //!   is deleted or its campaign is removed.
 

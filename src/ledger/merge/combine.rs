@@ -23,31 +23,31 @@ use crate::ledger::user::state::settled::{ends_other_copy, is_blocking};
 use crate::ledger::user::state::settled_records::SettledRecords;
 use crate::ledger::user::{Context, Delivery, Ending, Settled, User};
 
-/// What remains to be done with the source's copy after a rule.
+/// The decision about the source's copy after one comparison.
 #[derive(PartialEq, Eq)]
-enum Next {
-    Store,
-    Nothing,
+enum SourceCopy {
+    Keep,
+    Discard,
     /// Compare it with the target's next copy, if there is one.
-    Compare,
+    CompareAgain,
 }
 
 /// Receives a record. A delivery that settled under the source also counts as settled for the target.
 pub(super) fn receive_record(user: &mut User, context: &mut Context<'_>, mut record: Settled) {
     context.reserve_window_id(record.window);
-    let mut next = Next::Compare;
-    while next == Next::Compare {
+    let mut decision = SourceCopy::CompareAgain;
+    while decision == SourceCopy::CompareAgain {
         record.sequence = sequence_of(user, &record.id, record.window);
-        next = if mutant!(MergedAsksAgain) { Next::Nothing } else { compare_record(user, context, &mut record) };
+        decision = if mutant!(MergedAsksAgain) { SourceCopy::Discard } else { compare_record(user, context, &mut record) };
     }
-    if next == Next::Store {
+    if decision == SourceCopy::Keep {
         keep_record(user, context, record);
     }
 }
 
-fn compare_record(user: &mut User, context: &mut Context<'_>, record: &mut Settled) -> Next {
+fn compare_record(user: &mut User, context: &mut Context<'_>, record: &mut Settled) -> SourceCopy {
     if !is_blocking(context, record) {
-        return Next::Store;
+        return SourceCopy::Keep;
     }
     spread::count_for_spread(user, context, record);
     let open = open_copy(&user.buffer, &record.id, record.scope, device_of(record));
@@ -55,17 +55,17 @@ fn compare_record(user: &mut User, context: &mut Context<'_>, record: &mut Settl
         return record_meets_delivery(user, context, record, index);
     }
     let own = blocking_record(&user.settled, context, &record.id, record.scope, device_of(record));
-    own.map_or(Next::Store, |own| record_meets_record(user, context, record, own))
+    own.map_or(SourceCopy::Keep, |own| record_meets_record(user, context, record, own))
 }
 
-fn record_meets_delivery(user: &mut User, context: &mut Context<'_>, record: &mut Settled, index: usize) -> Next {
+fn record_meets_delivery(user: &mut User, context: &mut Context<'_>, record: &mut Settled, index: usize) -> SourceCopy {
     if !ends_other_copy(context, record) {
         user.add_record_alias(context, record, user.buffer.get(index).window);
-        return Next::Nothing;
+        return SourceCopy::Discard;
     }
     if user.buffer.get(index).is_requested && record.yields_to_request(context.campaigns) {
         *record = record.superseded(context.at);
-        return Next::Store;
+        return SourceCopy::Keep;
     }
     let own = user.buffer.remove(index);
     extend_record(context, record, own.closes_at);
@@ -75,10 +75,10 @@ fn record_meets_delivery(user: &mut User, context: &mut Context<'_>, record: &mu
     discard(user, context, &own, is_answered);
     user.add_key_alias(context, &record.id, own.window, record.window);
     // A copy that a request began may have had a record beside it.
-    if own.is_on_demand() { Next::Compare } else { Next::Store }
+    if own.is_on_demand() { SourceCopy::CompareAgain } else { SourceCopy::Keep }
 }
 
-fn record_meets_record(user: &mut User, context: &mut Context<'_>, record: &mut Settled, mut own: Settled) -> Next {
+fn record_meets_record(user: &mut User, context: &mut Context<'_>, record: &mut Settled, mut own: Settled) -> SourceCopy {
     if outranks(context, &own, record) {
         user.remove_record(context, &own);
         extend_record(context, &mut own, record.times.closes_at);
@@ -88,24 +88,24 @@ fn record_meets_record(user: &mut User, context: &mut Context<'_>, record: &mut 
         extend_record(context, record, own.times.closes_at);
         record.inherit_data(&own);
         user.add_record_alias(context, &own, record.window);
-        return Next::Store;
+        return SourceCopy::Keep;
     } else if record.scope == Scope::Device && context.settings.version.merge_keeps_device_records() {
         // The source's spread may be the one that continues, and must not reach this device again.
         keep_record(user, context, record.clone());
     }
     user.add_record_alias(context, record, own.window);
-    Next::Nothing
+    SourceCopy::Discard
 }
 
 /// Receives an open delivery.
 pub(super) fn receive_delivery(user: &mut User, context: &mut Context<'_>, mut delivery: Delivery) {
     context.reserve_window_id(delivery.window);
-    let mut next = Next::Compare;
-    while next == Next::Compare {
+    let mut decision = SourceCopy::CompareAgain;
+    while decision == SourceCopy::CompareAgain {
         delivery.sequence = sequence_of(user, &delivery.id(), delivery.window);
-        next = compare_delivery(user, context, &mut delivery);
+        decision = compare_delivery(user, context, &mut delivery);
     }
-    if next == Next::Store {
+    if decision == SourceCopy::Keep {
         match user.reserve_record(context) {
             Ok(()) => user.insert_or_drop(context, delivery, context.settings.merged_buffer()),
             // Without room for a record, the delivery could not be deduplicated later.
@@ -114,7 +114,7 @@ pub(super) fn receive_delivery(user: &mut User, context: &mut Context<'_>, mut d
     }
 }
 
-fn compare_delivery(user: &mut User, context: &mut Context<'_>, delivery: &mut Delivery) -> Next {
+fn compare_delivery(user: &mut User, context: &mut Context<'_>, delivery: &mut Delivery) -> SourceCopy {
     let (id, scope) = (delivery.id(), delivery.content.scope());
     if delivery.device().is_some() && !delivery.is_overdue(context.at) {
         spread::replace_expired_spread(user, context, &id, delivery.window);
@@ -127,19 +127,19 @@ fn compare_delivery(user: &mut User, context: &mut Context<'_>, delivery: &mut D
     }
     let continues = user.settled.of(&id).filter(|own| is_blocking(context, own)).all(|own| continues_beside(context, delivery, &own));
     let own = blocking_record(&user.settled, context, &id, scope, delivery.device()).filter(|_| !continues);
-    own.map_or(Next::Store, |own| delivery_meets_record(user, context, delivery, &own))
+    own.map_or(SourceCopy::Keep, |own| delivery_meets_record(user, context, delivery, &own))
 }
 
-fn delivery_meets_spread(user: &mut User, context: &mut Context<'_>, delivery: &Delivery, index: usize) -> Next {
+fn delivery_meets_spread(user: &mut User, context: &mut Context<'_>, delivery: &Delivery, index: usize) -> SourceCopy {
     user.add_key_alias(context, &delivery.id(), delivery.window, user.spreads[index].window);
     if context.settings.version.merge_keeps_progress() {
         spread::receive_progress(user, context, index, delivery);
     }
     user.end_without_record(context, delivery, &discarded_by_merge());
-    Next::Nothing
+    SourceCopy::Discard
 }
 
-fn delivery_meets_delivery(user: &mut User, context: &mut Context<'_>, delivery: &mut Delivery, index: usize) -> Next {
+fn delivery_meets_delivery(user: &mut User, context: &mut Context<'_>, delivery: &mut Delivery, index: usize) -> SourceCopy {
     let version = context.settings.version;
     let own = user.buffer.get_mut(index);
     if own.progress(version.counts_person_once()) >= delivery.progress(version.counts_person_once()) {
@@ -152,7 +152,7 @@ fn delivery_meets_delivery(user: &mut User, context: &mut Context<'_>, delivery:
         }
         user.add_key_alias(context, &delivery.id(), delivery.window, user.buffer.get(index).window);
         discard(user, context, delivery, user.buffer.get(index).data().is_some());
-        return Next::Nothing;
+        return SourceCopy::Discard;
     }
     let own = user.buffer.remove(index);
     if version.merge_keeps_progress() && own.holders().is_empty() {
@@ -161,24 +161,28 @@ fn delivery_meets_delivery(user: &mut User, context: &mut Context<'_>, delivery:
     delivery.inherit_request(&own);
     discard(user, context, &own, delivery.data().is_some());
     user.add_key_alias(context, &own.id(), own.window, delivery.window);
-    Next::Store
+    SourceCopy::Keep
 }
 
-fn delivery_meets_record(user: &mut User, context: &mut Context<'_>, delivery: &Delivery, own: &Settled) -> Next {
+fn delivery_meets_record(user: &mut User, context: &mut Context<'_>, delivery: &Delivery, own: &Settled) -> SourceCopy {
     if !context.settings.version.requests_lapse() && delivery.is_requested && own.yields_to_request(context.campaigns) {
         requests::supersede(user, context, own);
-        return Next::Compare;
+        return SourceCopy::CompareAgain;
     }
     if ends_other_copy(context, own) {
         spread::extend_stored_record(user, context, own, delivery.closes_at);
         user.add_key_alias(context, &own.id, delivery.window, own.window);
         discard(user, context, delivery, own.has_response(context));
-        return Next::Nothing;
+        return SourceCopy::Discard;
     }
     user.remove_record(context, own);
     user.add_record_alias(context, own, delivery.window);
     // Earlier merges may have left the device with more than one record.
-    if delivery.device().is_some() && context.settings.version.merge_keeps_device_records() { Next::Compare } else { Next::Store }
+    if delivery.device().is_some() && context.settings.version.merge_keeps_device_records() {
+        SourceCopy::CompareAgain
+    } else {
+        SourceCopy::Keep
+    }
 }
 
 fn open_copy(buffer: &ReplayBuffer, id: &EngagementId, scope: Scope, device: Option<&DeviceId>) -> Option<usize> {

@@ -40,12 +40,13 @@ fn for_shard(version: Version) -> Class<'static> {
 }
 
 /// A command for exactly this ID, even after a merge.
-fn for_id(user: &UserId, version: Version) -> Class<'_> {
+fn for_exact_id(user: &UserId, version: Version) -> Class<'_> {
     Class { user: Some(user), ..for_shard(version) }
 }
 
+/// A command that follows a merge to the user's current ID.
 fn for_user(user: &UserId, version: Version) -> Class<'_> {
-    Class { follows_merge: true, ..for_id(user, version) }
+    Class { follows_merge: true, ..for_exact_id(user, version) }
 }
 
 /// An ack or dismiss.
@@ -93,21 +94,23 @@ impl Command {
             Command::TestVariant { user, .. } => for_user(user, Version::EXPERIMENTS),
             Command::StartPicker { user } | Command::WithdrawPicker { user } => for_user(user, Version::PICKER),
 
-            Command::Detach { user, .. } | Command::Visible { user, .. } | Command::Notice { user, .. } => for_id(user, Version::RELEASED),
+            Command::Detach { user, .. } | Command::Visible { user, .. } | Command::Notice { user, .. } => {
+                for_exact_id(user, Version::RELEASED)
+            }
             Command::Defer { user, defer, .. } => {
                 let version = if defer.missing_step > 0 { Version::MISSING_TARGETS } else { Version::DEFERRALS };
-                Class { optional_from: ALWAYS, ..for_id(user, version) }
+                Class { optional_from: ALWAYS, ..for_exact_id(user, version) }
             }
-            Command::Request { user, .. } => for_id(user, Version::REQUESTS),
-            Command::SignOut { user, .. } => for_id(user, Version::EXTENDED_COMMANDS),
-            Command::Forget { user } => Class { needs_newest_rules: true, ..for_id(user, Version::RELEASED) },
+            Command::Request { user, .. } => for_exact_id(user, Version::REQUESTS),
+            Command::SignOut { user, .. } => for_exact_id(user, Version::EXTENDED_COMMANDS),
+            Command::Forget { user } => Class { needs_newest_rules: true, ..for_exact_id(user, Version::RELEASED) },
             Command::Merge { user, step, .. } => match step {
-                MergeStep::Begin | MergeStep::Give { .. } | MergeStep::Given => for_id(user, Version::EXTENDED_COMMANDS),
-                MergeStep::Take(part) => for_id(user, part.version()),
-                MergeStep::TakeWithResponses(part, _) => for_id(user, part.version().max(Version::RESPONSE_SYNC)),
-                MergeStep::Forget { .. } | MergeStep::End | MergeStep::GiveUp => for_id(user, Version::EXTENDED_COMMANDS),
-                MergeStep::EndAndKeep | MergeStep::Unlink => for_id(user, Version::RESPONSE_STORE),
-                MergeStep::MarkDuplicate { .. } | MergeStep::DuplicateMarked { .. } => for_id(user, Version::ONCE_PER_PERSON),
+                MergeStep::Begin | MergeStep::Give { .. } | MergeStep::Given => for_exact_id(user, Version::EXTENDED_COMMANDS),
+                MergeStep::Take(part) => for_exact_id(user, part.version()),
+                MergeStep::TakeWithResponses(part, _) => for_exact_id(user, part.version().max(Version::RESPONSE_SYNC)),
+                MergeStep::Forget { .. } | MergeStep::End | MergeStep::GiveUp => for_exact_id(user, Version::EXTENDED_COMMANDS),
+                MergeStep::EndAndKeep | MergeStep::Unlink => for_exact_id(user, Version::RESPONSE_STORE),
+                MergeStep::MarkDuplicate { .. } | MergeStep::DuplicateMarked { .. } => for_exact_id(user, Version::ONCE_PER_PERSON),
             },
 
             Command::Advance | Command::RenewLeases => for_shard(Version::RELEASED),

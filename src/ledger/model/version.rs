@@ -732,7 +732,7 @@ impl Version {
         self >= Version::EXACT_DELETIONS
     }
 
-    /// A merge does not take an open delivery and a record for one response because they have the same window.
+    /// In a merge, an open delivery and a record that have the same window each keep their own response.
     pub(crate) fn merge_separates_records(self) -> bool {
         self >= Version::ELEVENTH
     }

@@ -238,7 +238,7 @@ fn read_newer(bytes: &[u8], format: u16) -> postcard::Result<(DecodedUserExtensi
     Ok(((reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at, targeting, Participations::default()), rest))
 }
 
-pub(crate) fn format_of(version: Version) -> u16 {
+fn format_of(version: Version) -> u16 {
     RELEASED_FORMAT + version.0 - Version::RELEASED.0
 }
 
@@ -473,7 +473,7 @@ impl Restore {
         }
         let share = UserTotals::of(&user);
         self.ledger.update_indexes(id, UserTotals::default(), share);
-        self.ledger.index_kept_ids(id, user.kept_ids().cloned());
+        self.ledger.index_merge_target(id, user.kept_ids().cloned());
         if user.is_packable() {
             self.idle_users.push(ColdUser::of(id, user));
         } else {
