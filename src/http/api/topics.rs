@@ -4,6 +4,7 @@ use actix_web::http::header::{CACHE_CONTROL, ETAG};
 use actix_web::{HttpRequest, HttpResponse, web};
 use serde::Serialize;
 use utoipa::ToSchema;
+use utoipa::openapi::schema::{ArrayBuilder, ObjectBuilder, Type};
 
 use super::settings::{entity_tag, expected_revisions};
 use crate::http::problem::Problem;
@@ -40,9 +41,13 @@ struct TopicBody {
     /// 1 to 64 bytes, and unique in any letter case.
     #[schema(min_length = 1, max_length = 64)]
     name: String,
-    /// Each has 1 to 64 bytes.
-    #[schema(min_items = 1, max_items = 30)]
+    #[schema(schema_with = keywords_schema, required = true)]
     keywords: Vec<String>,
+}
+
+fn keywords_schema() -> ArrayBuilder {
+    let keyword = ObjectBuilder::new().schema_type(Type::String).min_length(Some(1)).max_length(Some(64));
+    ArrayBuilder::new().items(keyword).min_items(Some(1)).max_items(Some(30)).description(Some("Each has 1 to 64 bytes."))
 }
 
 /// Get the team's topics

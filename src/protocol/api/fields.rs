@@ -14,6 +14,7 @@ use crate::ledger::model::time::Millis;
 use crate::protocol::code::Code;
 use crate::protocol::{duration, integers};
 
+const NOT_AN_OBJECT: &str = "the body must be a JSON object";
 /// Maximum number of characters of an unknown field's name that an error repeats.
 const NAME_SHOWN_MAX: usize = 64;
 
@@ -64,6 +65,7 @@ impl BodyError {
     #[must_use]
     pub fn under(mut self, path: &str) -> BodyError {
         match &mut self {
+            BodyError::Malformed(text) if text == NOT_AN_OBJECT => return BodyError::bad(path, "must be a JSON object"),
             BodyError::Malformed(text) => return BodyError::bad(path, format!("must be a JSON object: {text}")),
             BodyError::UnknownField { field, .. } | BodyError::BadField { field, .. } | BodyError::TooLarge { field, .. } => {
                 field.insert(0, '.');
@@ -90,7 +92,7 @@ impl<'a> Fields<'a> {
         let mut json = serde_json::Deserializer::from_slice(text);
         let object = ObjectSeed { known }.deserialize(&mut json).and_then(|object| json.end().map(|()| object));
         let object = object.map_err(|error| match error.classify() {
-            Category::Data => BodyError::Malformed("the body must be a JSON object".to_owned()),
+            Category::Data => BodyError::Malformed(NOT_AN_OBJECT.to_owned()),
             _ => BodyError::Malformed(format!("the body is not JSON: {error}")),
         })?;
         match object.rejected {

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::bulk::{BulkPublish, ITEMS_MAX, Item};
 use super::campaign;
-use super::fields::BodyError;
+use super::fields::{BodyError, Fields};
 use super::publish::{Publish, equivalent_form};
 use crate::ledger::model::engagement::{Engagement, PAYLOAD_MAX_BYTES, Scope, SettleOn, Targets};
 use crate::ledger::model::ids::EngagementId;
@@ -102,6 +102,12 @@ fn ranges_are_inclusive_and_enforced() {
         }
     }
     assert_eq!(accepted(&json!({"window": "366d"})).window, Some(Millis(366 * DAY)));
+}
+
+#[test]
+fn nested_value_that_is_no_object_names_only_its_field() {
+    let error = Fields::read(b"1000", &[]).unwrap_err().under("stop_after");
+    assert_eq!(error.to_string(), BodyError::bad("stop_after", "must be a JSON object").to_string());
 }
 
 #[test]
