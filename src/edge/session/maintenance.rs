@@ -6,8 +6,7 @@ use std::time::{Duration, Instant};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{Session, Stage};
-use crate::edge::outbox::Ending;
-use crate::edge::outbox::Output;
+use crate::edge::outbox::{Ending, Output};
 use crate::interfaces::owners::Owner;
 use crate::interfaces::session::ToOwner;
 use crate::ledger::model::effect::WithdrawReason;

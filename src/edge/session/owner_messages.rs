@@ -5,8 +5,7 @@ use std::time::Instant;
 
 use super::{Hello, Session, Stage, too_many_pending};
 use crate::edge::admission::HelloAcks;
-use crate::edge::outbox::Ending;
-use crate::edge::outbox::Output;
+use crate::edge::outbox::{Ending, Output};
 use crate::edge::visitor_limits::VisitorLimit;
 use crate::interfaces::session::{AttachRefused, Hold, Item};
 use crate::ledger::model::command::Key;

@@ -9,8 +9,7 @@ use crate::edge::testing::fakes::{
     FakeLedger, ack, attach, connection, device, effect, engagement, offer, success, success_with, until, user, window,
 };
 use crate::edge::testing::harness::{FakeOutbox, ME, OTHER, SHARD, TestNode, owner};
-use crate::interfaces::calls::CallError;
-use crate::interfaces::calls::Users;
+use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::peers::{NodeId, Serve as _};
 use crate::interfaces::session::{AttachRefused, Attempt, DeviceMessage, Item, NewToken};
 use crate::interfaces::testing::LoneLedger;

@@ -4,8 +4,7 @@ use serde_json::Value;
 
 use super::{Campaigns, HOME, now};
 use crate::interfaces::ReadError;
-use crate::ledger::campaign::registry::CatalogScope;
-use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
+use crate::ledger::campaign::registry::{CampaignFilter, CampaignView, CatalogScope};
 use crate::ledger::campaign::{Campaign, CampaignState};
 use crate::ledger::model::engagement::{CHECKLIST_KIND, Payload};
 

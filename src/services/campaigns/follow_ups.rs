@@ -7,8 +7,7 @@ use serde_json::json;
 
 use super::{Campaigns, HOME, now};
 use crate::interfaces::ReadError;
-use crate::ledger::campaign::registry::CatalogScope;
-use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
+use crate::ledger::campaign::registry::{CampaignFilter, CampaignView, CatalogScope};
 use crate::ledger::campaign::{Audience, Campaign};
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::responses::filter::ANSWER_PREFIX;

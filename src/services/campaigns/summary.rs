@@ -64,7 +64,7 @@ impl Campaigns {
     pub async fn summary(&self, selection: &Selection, interval: Option<Interval>, by: Option<String>) -> Result<Tally, CampaignError> {
         let spec = SummarySpec { interval, by, ..selection.spec() };
         // Made-up values must not take the result away from everyone.
-        self.tally(&spec, if spec.is_by_client_data() { &Keep::Frequent } else { &Keep::All }).await
+        self.tally(&spec, if spec.is_by_client_data() { &GroupFilter::Frequent } else { &GroupFilter::All }).await
     }
 
     /// Like [`Campaigns::summary`], for the `top` values of `by` that have the most responses. Also returns the sum of
@@ -81,15 +81,15 @@ impl Campaigns {
             (ranked.by_ref().take(top).map(|(value, _)| value.to_owned()).collect(), ranked.map(|(_, responses)| responses).sum())
         };
         let spec = SummarySpec { interval, by, ..selection.spec() };
-        match self.tally(&spec, &Keep::All).await {
+        match self.tally(&spec, &GroupFilter::All).await {
             Ok(mut tally) => {
                 let (values, omitted) = largest(&tally);
                 tally.retain_values(&values);
                 Ok((tally, omitted))
             }
             Err(CampaignError::TooManyValues | CampaignError::TooManyGroups) => {
-                let (values, omitted) = largest(&self.tally(&SummarySpec { interval: None, ..spec.clone() }, &Keep::Sizes).await?);
-                Ok((self.tally(&spec, &Keep::Only(Arc::new(values))).await?, omitted))
+                let (values, omitted) = largest(&self.tally(&SummarySpec { interval: None, ..spec.clone() }, &GroupFilter::Sizes).await?);
+                Ok((self.tally(&spec, &GroupFilter::Only(Arc::new(values))).await?, omitted))
             }
             Err(error) => Err(error),
         }
@@ -100,28 +100,34 @@ impl Campaigns {
     /// # Errors
     /// [`CampaignError`].
     pub async fn page(&self, selection: &Selection, after: Option<PageCursor>, limit: usize) -> Result<Page, CampaignError> {
-        let mut responses = self.tally(&SummarySpec { newest: limit + 1, after, ..selection.spec() }, &Keep::All).await?.newest;
+        let mut responses = self.tally(&SummarySpec { newest: limit + 1, after, ..selection.spec() }, &GroupFilter::All).await?.newest;
         let has_more = responses.len() > limit;
         responses.truncate(limit);
         Ok(Page { next: responses.last().filter(|_| has_more).map(PageCursor::from), responses })
     }
 
-    async fn tally(&self, spec: &SummarySpec, keep: &Keep) -> Result<Tally, CampaignError> {
+    async fn tally(&self, spec: &SummarySpec, groups: &GroupFilter) -> Result<Tally, CampaignError> {
         let digest =
             |usage: StoreUsage| usage.campaigns.iter().find(|usage| usage.campaign == spec.campaign).map_or(0, |usage| usage.digest);
         let digests: Vec<u64> = self.upgraded_usage().await?.into_iter().map(digest).collect();
         let shards = (0..).map(ShardId).zip(digests);
         let mut tallies =
-            stream::iter(shards).map(|(shard, digest)| self.shard_tally(spec, keep, shard, digest)).buffer_unordered(SCANS_MAX);
+            stream::iter(shards).map(|(shard, digest)| self.shard_tally(spec, groups, shard, digest)).buffer_unordered(SCANS_MAX);
         let mut total = Tally::default();
         while let Some(tally) = tallies.try_next().await? {
-            keep.add_within_limits(&mut total, spec, &tally)?;
+            groups.add_within_limits(&mut total, spec, &tally)?;
         }
         Ok(total)
     }
 
-    async fn shard_tally(&self, spec: &SummarySpec, keep: &Keep, shard: ShardId, digest: u64) -> Result<Arc<Tally>, CampaignError> {
-        if let Some(cached) = self.tallies.get(spec, keep, shard, digest) {
+    async fn shard_tally(
+        &self,
+        spec: &SummarySpec,
+        groups: &GroupFilter,
+        shard: ShardId,
+        digest: u64,
+    ) -> Result<Arc<Tally>, CampaignError> {
+        if let Some(cached) = self.tallies.get(spec, groups, shard, digest) {
             return Ok(cached);
         }
         let (mut total, mut after, mut is_cacheable) = (Tally::default(), None, true);
@@ -146,8 +152,8 @@ impl Campaigns {
                 ResponseReply::NoStore => return Err(CallError::TooNew.into()),
                 _ => return Err(ReadError.into()),
             };
-            keep.trim(&mut tally);
-            keep.add_within_limits(&mut total, spec, &tally)?;
+            groups.trim(&mut tally);
+            groups.add_within_limits(&mut total, spec, &tally)?;
             is_cacheable &= now == digest;
             if next.is_none() {
                 break;
@@ -158,13 +164,13 @@ impl Campaigns {
         if is_cacheable {
             self.tallies.insert(CachedTally {
                 spec: spec.clone(),
-                keep: keep.clone(),
+                groups: groups.clone(),
                 shard,
                 digest,
                 bytes: ENTRY_BYTES
                     + spec.map.bytes()
                     + spec.filter.as_ref().map_or(0, |filter| filter.condition().text().len())
-                    + keep.bytes()
+                    + groups.bytes()
                     + tally.bytes(),
                 tally: Arc::clone(&tally),
             });
@@ -173,9 +179,9 @@ impl Campaigns {
     }
 }
 
-/// What a scan keeps of the groups that the shards return.
+/// Selects the groups that a scan keeps from the shards' replies.
 #[derive(Clone, PartialEq, Eq)]
-enum Keep {
+enum GroupFilter {
     All,
     /// The most frequent values that fit. The others count as missing.
     Frequent,
@@ -184,23 +190,23 @@ enum Keep {
     Only(Arc<BTreeSet<String>>),
 }
 
-impl Keep {
-    /// Removes what is not needed from one reply.
+impl GroupFilter {
+    /// Removes the other groups and counts from one reply.
     fn trim(&self, tally: &mut Tally) {
         match self {
-            Keep::All | Keep::Frequent => {}
-            Keep::Sizes => tally.groups.values_mut().for_each(|group| group.questions.clear()),
-            Keep::Only(values) => tally.retain_values(values),
+            GroupFilter::All | GroupFilter::Frequent => {}
+            GroupFilter::Sizes => tally.groups.values_mut().for_each(|group| group.questions.clear()),
+            GroupFilter::Only(values) => tally.retain_values(values),
         }
     }
 
     fn add_within_limits(&self, total: &mut Tally, spec: &SummarySpec, tally: &Tally) -> Result<(), CampaignError> {
         total.add(spec, tally);
-        if *self == Keep::Frequent && total.groups.len() > VALUES_MAX {
+        if *self == GroupFilter::Frequent && total.groups.len() > VALUES_MAX {
             total.keep_frequent_values(VALUES_MAX, GROUPS_MAX);
         }
         let values = total.groups.keys().filter_map(|key| key.value.as_deref());
-        if *self == Keep::Sizes {
+        if *self == GroupFilter::Sizes {
             let fits = values.count() <= RANKED_VALUES_MAX && total.bytes() <= RANKING_BYTES_MAX;
             return if fits { Ok(()) } else { Err(CampaignError::TooManyValues) };
         }
@@ -211,7 +217,7 @@ impl Keep {
     }
 
     fn bytes(&self) -> usize {
-        if let Keep::Only(values) = self { values.iter().map(String::len).sum() } else { 0 }
+        if let GroupFilter::Only(values) = self { values.iter().map(String::len).sum() } else { 0 }
     }
 }
 
@@ -221,7 +227,7 @@ pub(super) struct TallyCache(Mutex<VecDeque<CachedTally>>);
 
 struct CachedTally {
     spec: SummarySpec,
-    keep: Keep,
+    groups: GroupFilter,
     shard: ShardId,
     /// The digest of the responses that were counted.
     digest: u64,
@@ -230,17 +236,17 @@ struct CachedTally {
 }
 
 impl TallyCache {
-    fn get(&self, spec: &SummarySpec, keep: &Keep, shard: ShardId, digest: u64) -> Option<Arc<Tally>> {
+    fn get(&self, spec: &SummarySpec, groups: &GroupFilter, shard: ShardId, digest: u64) -> Option<Arc<Tally>> {
         let entries = self.entries();
         entries
             .iter()
-            .find(|entry| (entry.shard, entry.digest) == (shard, digest) && entry.spec == *spec && entry.keep == *keep)
+            .find(|entry| (entry.shard, entry.digest) == (shard, digest) && entry.spec == *spec && entry.groups == *groups)
             .map(|entry| Arc::clone(&entry.tally))
     }
 
     fn insert(&self, new: CachedTally) {
         let mut entries = self.entries();
-        entries.retain(|entry| entry.shard != new.shard || entry.spec != new.spec || entry.keep != new.keep);
+        entries.retain(|entry| entry.shard != new.shard || entry.spec != new.spec || entry.groups != new.groups);
         entries.push_back(new);
         let mut bytes: usize = entries.iter().map(|entry| entry.bytes).sum();
         while bytes > CACHE_BYTES_MAX

@@ -19,8 +19,7 @@ use crate::http::api::delivery_responses::raw_json;
 use crate::http::export::{self, Format, json};
 use crate::http::problem::Problem;
 use crate::http::request::input::{self, Query};
-use crate::http::spec::openapi::enums;
-use crate::http::spec::openapi::schemas;
+use crate::http::spec::openapi::{enums, schemas};
 use crate::http::state::Api;
 
 /// One user's answers.

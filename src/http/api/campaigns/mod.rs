@@ -23,8 +23,7 @@ use futures_util::{StreamExt as _, stream};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::ledger::campaign::registry::CampaignView;
-use crate::ledger::campaign::registry::CatalogScope;
+use crate::ledger::campaign::registry::{CampaignView, CatalogScope};
 use crate::ledger::campaign::{Audience, CampaignState, Change};
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::reply::ListReply;
