@@ -34,6 +34,8 @@ async fn survey_features_of_5274d2f_work_throughout_an_upgrade() {
             let deletion = send(&api, Method::DELETE, &format!("{SURVEY}/responses/{user}"), &Value::Null).await;
             assert!(deletion.status < 300, "{user}: {}", deletion.text);
         }
+        // Topics are unavailable only while an older node owns a shard.
+        cluster.until_balanced().await;
         check_newer_features(&cluster.member(0).admin(), stage + 1 == NODES).await;
     }
 
