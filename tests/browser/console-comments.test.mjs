@@ -18,6 +18,7 @@ import { People } from "./lib/console-people.mjs";
 import { startNode } from "./lib/node.mjs";
 import { NPS_ID, startNodeWithNpsQuarter } from "./lib/nps-quarter.mjs";
 import { READ_KEY } from "./lib/tokens.mjs";
+import { until } from "./lib/wait.mjs";
 
 const CHOICES = ["web", "app"].map((id) => ({ id, text: id }));
 const QUESTIONS = [
@@ -50,7 +51,12 @@ async function setUp(t, topics) {
     return node.remove();
   });
   await putCampaign(node.api, "nps", { kind: "survey", questions: QUESTIONS });
-  for (const [user, data] of Object.entries(ANSWERS)) await people.answer(user, "nps", QUESTIONS.length, data);
+  for (const [user, data] of Object.entries(ANSWERS)) {
+    await people.answer(user, "nps", QUESTIONS.length, data);
+    // Lists are sorted by time, so each response needs its own millisecond. The node's clock may tick at other moments.
+    const answeredMs = Date.now();
+    await until("a whole millisecond has passed", () => Date.now() > answeredMs + 1);
+  }
   if (topics) await putTopics(node, topics);
   const page = await openConsole(t, browser, node, { path: "/campaigns/nps" });
   return { node, people, page, card: region(page, "Comments") };
@@ -133,10 +139,14 @@ test("two editors keep each other's changes to the topics", async (t) => {
 });
 
 test("a viewer reads each topic's trend, but cannot edit", async (t) => {
-  const { node, responses } = await startNodeWithNpsQuarter();
+  const now = new Date();
+  const { node, responses } = await startNodeWithNpsQuarter(now);
   t.after(() => node.remove());
   await putTopics(node, [PRICE, SPEED]);
-  const page = await openConsole(t, browser, node, { path: `/campaigns/${NPS_ID}?range=last-quarter`, key: READ_KEY });
+  const page = await openConsole(t, browser, node, { key: READ_KEY });
+  // The quarter may end during the test.
+  await page.clock.setFixedTime(now);
+  await page.goto(`${node.url}/console#/campaigns/${NPS_ID}?range=last-quarter`);
   const card = region(page, "Comments");
   const comments = responses.filter(({ data }) => data.why);
   const months = [1, 2, 3].map((month) => comments.filter(({ user }) => user.startsWith(`user-${month}`)));
