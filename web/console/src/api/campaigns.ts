@@ -4,7 +4,7 @@ import { queryOptions, skipToken } from "@tanstack/react-query";
 import { parseExactJson } from "@/lib/json";
 import { api, bodyOf, etagOf } from "./client";
 import { queryClient } from "./queryClient";
-import type { Campaign, Definition, Revision } from "./types";
+import type { Campaign, Definition, paths, Revision, Schemas } from "./types";
 
 export interface StoredDefinition {
   definition: Definition;
@@ -47,6 +47,17 @@ export const revisionsQuery = (id: string) =>
 export async function fetchDefinition(id: string): Promise<StoredDefinition> {
   const result = await api.GET("/v1/campaigns/{id}/definition", { params: { path: { id } }, parseAs: "text" });
   return { definition: parseExactJson(result.data ?? "") as Definition, etag: etagOf(result.response) };
+}
+
+/** `next` is the cursor of the following page, if there is one. */
+export type ResponsePage = { lines: Schemas["ResponseLine"][]; next: string | null };
+type ResponseQuery = paths["/v1/campaigns/{id}/responses"]["get"]["parameters"]["query"];
+
+export async function fetchResponses(id: string, query: ResponseQuery, signal: AbortSignal): Promise<ResponsePage> {
+  const params = { path: { id }, query };
+  const { data = "", response } = await api.GET("/v1/campaigns/{id}/responses", { params, parseAs: "text", signal });
+  const lines = data.split("\n").filter(Boolean);
+  return { lines: lines.map((line) => JSON.parse(line)), next: response.headers.get("engage-cursor") };
 }
 
 export const refreshCampaigns = (): Promise<void> => queryClient.invalidateQueries({ queryKey: ["campaigns"] });

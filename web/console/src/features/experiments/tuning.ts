@@ -1,7 +1,7 @@
 // `goal.tuning` is the sample size for which an experiment's interval is tightest.
 
 import { putCampaign } from "@/api/campaigns";
-import { ApiError } from "@/api/errors";
+import { ApiError, needsUpgrade } from "@/api/errors";
 import type { Definition } from "@/api/types";
 import type { StoredCampaign } from "@/features/history/stored";
 
@@ -14,9 +14,8 @@ export function withTuning(definition: Definition, tuning: number | null | undef
 }
 
 /** An older node rejects the field, and an upgraded node rejects it until all nodes are upgraded. */
-const needsUpgrade = (error: unknown): boolean =>
-  error instanceof ApiError &&
-  (error.problem.code === "unknown_field" || (error.status === 503 && error.message.includes("older version")));
+const rejectsTuning = (error: unknown): boolean =>
+  (error instanceof ApiError && error.problem.code === "unknown_field") || needsUpgrade(error);
 
 /** Creates a campaign or replaces `saved`. A new goal is tuned for small samples if the cluster supports that. */
 export async function putTuned(
@@ -29,7 +28,7 @@ export async function putTuned(
   try {
     return await putCampaign(id, tuned, options);
   } catch (error) {
-    if (tuned === definition || !needsUpgrade(error)) throw error;
+    if (tuned === definition || !rejectsTuning(error)) throw error;
     return putCampaign(id, definition, options);
   }
 }

@@ -14,14 +14,14 @@ import { FilterBar } from "./filters/FilterBar";
 import { type Filters, readFilters, TOPIC } from "./filters/filter";
 import { subjectsOf } from "./filters/subjects";
 import { requestCsv, type Summary, useHistory, useSummary } from "./queries";
-import { type History, withRemoved } from "./questions/history";
+import { type History, withExtras } from "./questions/history";
 import { questionsOf, type ResultQuestion, stopTitlesOf, VARIANT } from "./questions/model";
 
 export interface ResponseData {
   campaign: Campaign;
   filters: Filters;
   summary: UseQueryResult<Summary>;
-  /** Includes the removed questions that have answers. */
+  /** Includes the variants' questions, and the removed questions that have answers. */
   questions: ResultQuestion[];
   history: History;
   attributes: string[];
@@ -45,7 +45,7 @@ export function ResponseView(props: { campaign: Campaign; children: (data: Respo
   const summary = useSummary(campaign, error ? null : selection);
   const { history, error: historyError } = useHistory(campaign);
   const payload = campaign.engagement?.payload;
-  const questions = withRemoved(questionsOf(payload), summary.data?.groups[0]?.questions ?? {}, history);
+  const questions = withExtras(questionsOf(payload), summary.data?.groups[0]?.questions ?? {}, history);
   const variant = campaign.variants?.length ? [VARIANT] : [];
   const attributes = [...new Set([...variant, ...campaign.record, ...(summary.data?.attributes ?? [])])].sort();
   const hasComments = commentFieldsOf(questions, payload).length > 0;

@@ -8,7 +8,7 @@ import { DAY_MS, dayOf, formatDays } from "./filters/dates";
 import type { Filters } from "./filters/filter";
 import { previousPeriod } from "./filters/previous";
 import { activeTime, countAnswers, findMetric, formatMetric, type Metric, RESPONSES } from "./metrics";
-import { useDeletedBefore, useSummary } from "./queries";
+import { useExpiredBefore, useSummary } from "./queries";
 import type { Choices, ResultQuestion } from "./questions/model";
 import { type Headline, headlineOf } from "./questions/score";
 import type { Group } from "./questions/view";
@@ -89,8 +89,8 @@ function Change({ campaign, filters, group, metric }: ResponseStatsProps & { met
   const start = Date.parse(dayOf(activeTime(campaign, now).from));
   const from = Math.max(start, period?.from ?? 0);
   const hadStarted = period !== null && start < period.to;
-  const deletedBefore = useDeletedBefore(campaign);
-  const isKept = deletedBefore !== undefined && from >= deletedBefore;
+  const expiredBefore = useExpiredBefore(campaign);
+  const isKept = expiredBefore !== undefined && from >= expiredBefore;
   const { data, error } = useSummary(
     campaign,
     hadStarted && isKept ? { ...filters.selection, from, to: period.to } : null,
@@ -98,7 +98,7 @@ function Change({ campaign, filters, group, metric }: ResponseStatsProps & { met
   const current = group ? metric.read(group) : null;
   if (!period || current === null) return null;
   if (!hadStarted) return <p>Not running in the previous period</p>;
-  if (deletedBefore === undefined) return null;
+  if (expiredBefore === undefined) return null;
   if (!isKept) return <p>No comparison: earlier responses may have been deleted</p>;
   if (!data) return error && <p className="text-danger">Could not load the previous period: {error.message}</p>;
   const days = formatDays(from, period.to - 1);
@@ -118,9 +118,9 @@ function Change({ campaign, filters, group, metric }: ResponseStatsProps & { met
 function CompareLink({ campaign }: { campaign: Campaign }): ReactNode {
   const [params] = useSearchParams();
   const now = Date.now();
-  const deletedBefore = useDeletedBefore(campaign) ?? now;
+  const expiredBefore = useExpiredBefore(campaign) ?? now;
   const days = [30, 7].find(
-    (count) => activeTime(campaign, now).from < now - count * DAY_MS && deletedBefore <= now - 2 * count * DAY_MS,
+    (count) => activeTime(campaign, now).from < now - count * DAY_MS && expiredBefore <= now - 2 * count * DAY_MS,
   );
   if (!days || campaign.state === "ended") return null;
   const next = new URLSearchParams(params);

@@ -23,7 +23,7 @@ import {
   valueLabel,
   valuesBySize,
 } from "./metrics";
-import { type Summary, useDeletedBefore, useSummary } from "./queries";
+import { type Summary, useExpiredBefore, useSummary } from "./queries";
 import { LANGUAGE, type ResultQuestion } from "./questions/model";
 import type { Group } from "./questions/view";
 
@@ -45,10 +45,10 @@ const metricOption = ({ id, label, subject }: Metric): [string, string] => [
 
 export function Trend({ campaign, selection, questions, attributes }: TrendProps): ReactNode {
   const [params, update] = useUrlState();
-  const deletedBefore = useDeletedBefore(campaign) ?? 0;
+  const expiredBefore = useExpiredBefore(campaign) ?? 0;
   const active = trendSpan(campaign, selection, Date.now());
   // A deleted period must not look like one without responses.
-  const span = { ...active, from: Math.max(active.from, deletedBefore) };
+  const span = { ...active, from: Math.max(active.from, expiredBefore) };
   const spanMs = Math.min(Date.now(), selection.to ?? Date.now()) - span.from;
   const chosen = params.get("interval");
   const interval = isInterval(chosen) ? chosen : intervalFor(spanMs);

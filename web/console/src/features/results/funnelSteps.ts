@@ -19,9 +19,9 @@ export function questionBars(questions: ResultQuestion[], summary: Summary, isFi
   });
   return rows.flatMap(({ question, count, skipped, left, open }, index) => {
     if (question.type === "info" && question.isHeading) return [];
-    const page = rows.filter((row) => !row.question.isRemoved && row.question.page === question.page);
+    const page = rows.filter((row) => !row.question.isExtra && row.question.page === question.page);
     // Users answer a page's questions in any order, so its last row counts those who stopped anywhere on it.
-    if (page.length > 1 && !question.isRemoved) {
+    if (page.length > 1 && !question.isExtra) {
       const stops = page.at(-1)?.question === question ? page : [];
       const note = describeCounts({
         skipped: question.type === "info" ? 0 : skipped,

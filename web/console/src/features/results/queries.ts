@@ -1,7 +1,7 @@
 // Requests for results. Each one may scan all responses of the campaign, so they are repeated sparingly.
 
 import { keepPreviousData, type UseQueryResult, useQuery } from "@tanstack/react-query";
-import { revisionsQuery } from "@/api/campaigns";
+import { fetchResponses, type ResponsePage, revisionsQuery } from "@/api/campaigns";
 import { api, bodyOf } from "@/api/client";
 import { ApiError, hasStatus } from "@/api/errors";
 import type { Campaign, Schemas } from "@/api/types";
@@ -12,7 +12,6 @@ import { questionsOf } from "./questions/model";
 
 export type Summary = Schemas["SummaryAnswer"];
 export type ResponseLine = Schemas["ResponseLine"];
-type ResponsePage = { lines: ResponseLine[]; next: string | null };
 type Scan<T> = { value: T; version: string; durationMs: number };
 
 export const PAGE_SIZE = 50;
@@ -60,7 +59,7 @@ export function useSummary(
     try {
       return await bodyOf(api.GET("/v1/campaigns/{id}/summary", { params, signal }));
     } catch (error) {
-      // A node of the previous release rejects `top`.
+      // A node of 0.5.0 rejects `top`.
       if (sent.top && error instanceof ApiError && error.problem.field === "top")
         return load(signal, { ...sent, top: undefined });
       throw error;
@@ -70,7 +69,7 @@ export function useSummary(
 }
 
 /** Returns the time before which retention has deleted responses: 0 if it has not, and undefined while this loads. */
-export function useDeletedBefore(campaign: Campaign): number | undefined {
+export function useExpiredBefore(campaign: Campaign): number | undefined {
   const { data } = useSummary(campaign, {});
   return data && (data.expired_before ?? 0);
 }
@@ -80,13 +79,9 @@ export function useResponses(
   selection: Selection | null,
   after?: string,
 ): UseQueryResult<ResponsePage> {
-  const params = { path: { id: campaign.id }, query: { ...selection, limit: PAGE_SIZE, after } };
-  async function load(signal: AbortSignal): Promise<ResponsePage> {
-    const { data = "", response } = await api.GET("/v1/campaigns/{id}/responses", { params, parseAs: "text", signal });
-    const lines = data.split("\n").filter(Boolean);
-    return { lines: lines.map((line) => JSON.parse(line)), next: response.headers.get("engage-cursor") };
-  }
-  return useScan(campaign, selection && ["responses", params.query], load, { keepsPrevious: after !== undefined });
+  const query = { ...selection, limit: PAGE_SIZE, after };
+  const load = (signal: AbortSignal): Promise<ResponsePage> => fetchResponses(campaign.id, query, signal);
+  return useScan(campaign, selection && ["responses", query], load, { keepsPrevious: after !== undefined });
 }
 
 const variantsOf = (variants: Campaign["variants"] | null): History[number]["variants"] =>

@@ -1,7 +1,7 @@
 // Finds the users who have answered a survey.
 
+import { fetchResponses } from "@/api/campaigns";
 import { api, bodyOf } from "@/api/client";
-import type { Schemas } from "@/api/types";
 
 const PAGE_SIZE_MAX = 100;
 
@@ -13,14 +13,12 @@ export interface Respondents {
 
 /** Returns the users who have answered since `from`, in Unix milliseconds. */
 export async function findRespondents(id: string, from: number, signal: AbortSignal): Promise<Respondents> {
-  const params = { path: { id }, query: { from } };
-  const [{ data = "" }, completed] = await Promise.all([
-    api.GET("/v1/campaigns/{id}/responses", { params, parseAs: "text", signal }),
+  const [{ lines }, completed] = await Promise.all([
+    fetchResponses(id, { from }, signal),
     findCompleted(id, from, signal),
   ]);
   const started = new Set<string>();
-  for (const line of data.split("\n").filter(Boolean)) {
-    const { user, state }: Schemas["ResponseLine"] = JSON.parse(line);
+  for (const { user, state } of lines) {
     started.add(user);
     if (state === "completed") completed.add(user);
   }

@@ -76,12 +76,12 @@ function Comment({
   const rating = headline?.subject ? undefined : headline?.ratings[0];
   const value = rating && asked.includes(rating) && own(fieldsOf(line.data), rating.id);
   // If an edit has reused an ID, the answer belongs to the question that this user was asked.
-  const isOfOther = ({ id, name }: CommentField): boolean =>
+  const isOtherQuestion = ({ id, name }: CommentField): boolean =>
     asked.some((question) => question.id === id && `answer.${question.key}` !== name);
   return (
     <li className="result-quote">
       {fields
-        .filter((field) => commentOf(line, field) && !isOfOther(field))
+        .filter((field) => commentOf(line, field) && !isOtherQuestion(field))
         .map((field) => (
           <div key={field.name}>
             {fields.length > 1 && <p className="muted small">{field.title}</p>}

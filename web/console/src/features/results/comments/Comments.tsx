@@ -2,7 +2,7 @@ import "./comments.css";
 import { useQuery } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { useCaller } from "@/api/caller";
-import { hasStatus } from "@/api/errors";
+import { needsUpgrade } from "@/api/errors";
 import { plural } from "@/lib/format";
 import { useDebounced } from "@/lib/useDebounced";
 import { Button } from "@/ui/Button";
@@ -23,8 +23,6 @@ import { countResponses, TopicTable } from "./TopicTable";
 import { topicsQuery } from "./topics";
 
 const SEARCH_LENGTH_MAX = 100;
-
-const needsUpgrade = (error: Error | null): boolean => hasStatus(error, 503) && /upgrade/.test(String(error));
 
 /** The topics, search box and newest comments of a survey that asks for text. */
 export function Comments(data: ResponseData): ReactNode {

@@ -1,10 +1,9 @@
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
-import { api } from "@/api/client";
+import { fetchResponses } from "@/api/campaigns";
 import type { Campaign } from "@/api/types";
 import { Button } from "@/ui/Button";
 import { narrow, type Selection, TOPIC } from "../filters/filter";
-import type { ResponseLine } from "../queries";
 import { type CommentField, commentOf } from "./fields";
 import { frequentWords } from "./words";
 
@@ -31,12 +30,11 @@ export function FrequentWords({
   onPick,
 }: FrequentWordsProps): ReactNode {
   const selection = hasTopics ? narrow(commented, [TOPIC, "unset", ""]) : commented;
-  const params = { path: { id: campaign.id }, query: { ...selection, limit: Math.min(total, SAMPLE_SIZE) } };
+  const query = { ...selection, limit: Math.min(total, SAMPLE_SIZE) };
   const { data: words = [] } = useQuery({
-    queryKey: ["results", campaign.id, campaign.created_at, ["words", params.query]],
+    queryKey: ["results", campaign.id, campaign.created_at, ["words", query]],
     queryFn: async ({ signal }) => {
-      const { data = "" } = await api.GET("/v1/campaigns/{id}/responses", { params, parseAs: "text", signal });
-      const lines = data.split("\n").flatMap((line): ResponseLine[] => (line ? [JSON.parse(line)] : []));
+      const { lines } = await fetchResponses(campaign.id, query, signal);
       return frequentWords(lines.map((line) => fields.map((field) => commentOf(line, field)).join("\n")));
     },
     staleTime: MAX_AGE_MS,

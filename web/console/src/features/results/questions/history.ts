@@ -41,14 +41,14 @@ function variantQuestions(
         (key): ResultQuestion => ({
           ...main,
           key,
-          isRemoved: true,
+          isExtra: true,
           title: `${main.title} (${key})`,
           type: "one",
           choices: [],
         }),
       );
     const names = forms.map(({ variant }) => variant).join(", ");
-    return [{ ...form.question, key, isRemoved: true, title: `${form.question.title} (variant ${names})` }];
+    return [{ ...form.question, key, isExtra: true, title: `${form.question.title} (variant ${names})` }];
   });
 }
 
@@ -60,7 +60,7 @@ function removedQuestion(key: string, history: History): ResultQuestion {
   return {
     ...question,
     key,
-    isRemoved: true,
+    isExtra: true,
     title: `${question.title} (${revision ? `revision ${revision}` : "removed"})`,
   };
 }
@@ -78,7 +78,7 @@ function withCountedChoices(question: ResultQuestion, counts: Counts | undefined
 }
 
 /** Adds the variants' questions, and the removed questions and choices that have answers, to the current questions. */
-export function withRemoved(
+export function withExtras(
   current: ResultQuestion[],
   counted: Record<string, Counts>,
   history: History,

@@ -20,8 +20,8 @@ interface Base {
   position: number;
   /** The number of the page of a survey. */
   page?: number;
-  /** The current main content does not have the question in this form. */
-  isRemoved?: boolean;
+  /** The question is not in the current main content. An edit removed it, or only a variant has it in this form. */
+  isExtra?: boolean;
 }
 
 export interface Choice {
@@ -63,8 +63,8 @@ export function own<T>(record: Record<string, T> | undefined, key: string): T | 
 /** A response's data can be any JSON value. Only an object has fields. */
 export const fieldsOf = (data: unknown): Record<string, unknown> => (isObject(data) ? data : {});
 
-export const numberedTitle = ({ type, isRemoved, position, title }: ResultQuestion): string =>
-  isRemoved || type === "buttons" ? title : `${position + 1}. ${title}`;
+export const numberedTitle = ({ type, isExtra, position, title }: ResultQuestion): string =>
+  isExtra || type === "buttons" ? title : `${position + 1}. ${title}`;
 
 /** Returns the grid that has this question. An info question directly above it is its heading. */
 function gridAt(questions: Question[], position: number, text: (texts?: Texts) => string): Grid | undefined {

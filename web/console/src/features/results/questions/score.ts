@@ -20,7 +20,7 @@ export function scoreFormat({ score, scale }: Rating): ScoreFormat {
 }
 
 const currentRatings = (questions: ResultQuestion[]): Rating[] =>
-  questions.filter((question) => question.type === "rating").filter(({ isRemoved }) => !isRemoved);
+  questions.filter((question) => question.type === "rating").filter(({ isExtra }) => !isExtra);
 
 /** Returns the first NPS, CSAT or CES question, or else the first rating. */
 export function mainRating(questions: ResultQuestion[]): Rating | undefined {
@@ -30,7 +30,7 @@ export function mainRating(questions: ResultQuestion[]): Rating | undefined {
 
 /** Returns the rows of the grid that has this question, or an empty list. */
 export function gridRows(question: ResultQuestion, questions: ResultQuestion[]): Rating[] {
-  const grid = question.type === "rating" && !question.isRemoved && question.grid;
+  const grid = question.type === "rating" && !question.isExtra && question.grid;
   return grid ? currentRatings(questions).filter((row) => row.grid?.start === grid.start) : [];
 }
 
