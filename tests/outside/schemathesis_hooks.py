@@ -2,6 +2,7 @@
 
 import json
 import os
+from urllib.parse import unquote
 
 import jsonschema_rs
 import schemathesis
@@ -20,6 +21,16 @@ def before_load_schema(ctx, raw_schema):
         raw_schema["components"]["schemas"][name]["additionalProperties"] = False
     # The webhooks that it makes lead back to the node under test, and nowhere else.
     raw_schema["components"]["schemas"]["Webhook"]["properties"]["url"] = {"type": "string", "enum": [os.environ["WEBHOOK_URL"]]}
+
+
+@schemathesis.hook
+def filter_case(ctx, case):
+    """Skips a name in the path that is too long only in bytes. JSON Schema counts characters, and would call it valid."""
+    for parameter in case.operation.path_parameters:
+        name = unquote(str(case.path_parameters.get(parameter.name, "")))
+        if len(name) <= parameter.definition["schema"].get("maxLength", 0) < len(name.encode(errors="replace")):
+            return False
+    return True
 
 
 @schemathesis.check
