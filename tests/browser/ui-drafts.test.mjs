@@ -15,7 +15,14 @@ const SURVEY = { kind: "survey", questions: [text("name"), { id: "speed", type: 
 const ANSWERS = { name: "Ann", speed: 4, why: "Unsent", $lang: "en" };
 
 const stored = (page) => page.evaluate(() => sessionStorage.getItem("engage:drafts"));
+const waitForRemoval = (page) => until("the draft is removed", async () => !(await stored(page)));
 const call = async (method, path) => assert.ok((await live.node.api.call(method, path)).status < 300);
+
+/** Clicks Start on a link's first screen. A click on the provisional button is lost if that screen replaces it midway. */
+async function start(page, question) {
+  await sees(page, question);
+  await press(page, "action");
+}
 
 /** Sends the first page, and fills in the second. */
 async function fill(page) {
@@ -71,32 +78,31 @@ test("the survey page keeps the input of its first screen and of its form", asyn
   const page = await live.openLink();
   await textbox(page, "name").fill("Ann");
   await page.reload();
-  await sees(page, "name");
-  await press(page, "action");
+  await start(page, "name");
   await radio(page, "speed", 4).click();
   await textbox(page, "why").fill("Unsent");
   await page.reload();
-  await press(page, "action");
+  await start(page, "name");
   await complete(page);
-  assert.equal(await stored(page), null);
+  await waitForRemoval(page);
 });
 
 test("the survey page resumes after an introduction that shares its page", async () => {
   const [name, ...rest] = SURVEY.questions;
   await live.put({ ...SURVEY, questions: [{ id: "intro", type: "info", title: "intro" }, { ...name, same_page: true }, ...rest] });
   const page = await live.openLink();
-  await press(page, "action");
+  await start(page, "intro");
   await fill(page);
   await page.reload();
-  await sees(page, "intro");
-  await press(page, "action");
+  await start(page, "intro");
   await complete(page, { ...ANSWERS, intro: "clicked" });
 });
 
 test("the survey page stops at an unsent correction when its first question is answered again", async () => {
   await live.put({ ...SURVEY, questions: [...SURVEY.questions, text("more")] });
   const page = await live.openLink();
-  await press(page, "action");
+  await start(page, "name");
+  await page.locator("[name=next]").waitFor();
   await fill(page);
   await press(page, "next");
   await press(page, "back");
@@ -168,11 +174,11 @@ test("a correction on a later page or in another tab stays when the user returns
 test("the survey page takes over a draft of 0.5.0", async () => {
   await live.put({ kind: "survey", questions: [text("why")] });
   const page = await live.openLink();
-  await press(page, "action");
+  await start(page, "why");
   const { window } = await live.reaches({ state: "shown" });
   await page.evaluate((key) => sessionStorage.setItem(key, '{"why":"Earlier"}'), `engage:page\n${live.idOf()}\ndraft\n${window}`);
   await page.reload();
-  await press(page, "action");
+  await start(page, "why");
   await complete(page, { why: "Earlier", $lang: "en" });
 });
 
@@ -232,9 +238,21 @@ for (const [name, act] of Object.entries(REMOVES)) {
     await live.reaches({ step: 1 });
     assert.match(await stored(page), /Unsent/);
     await act(page);
-    await until("the draft is removed", async () => !(await stored(page)));
+    await waitForRemoval(page);
   });
 }
+
+test("a withdrawal removes the draft in a tab that shares another tab's connection", async () => {
+  const leader = await live.open();
+  const [follower] = await Promise.all([leader.waitForEvent("popup"), leader.evaluate(() => void open(location.href))]);
+  await follower.waitForFunction(() => window.engage?.state.name === "open");
+  await leader.evaluate(() => engage.setVisible(false));
+  await live.put(SURVEY);
+  await textbox(follower, "name").fill("Unsent");
+  assert.match(await stored(follower), /Unsent/);
+  await REMOVES["the campaign's end"]();
+  await waitForRemoval(follower);
+});
 
 test("without storage, a draft lasts as long as the page", async () => {
   await live.put(SURVEY);

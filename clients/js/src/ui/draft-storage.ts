@@ -74,11 +74,13 @@ const hasLeft = (state: State): boolean =>
 /** Removes drafts once their delivery has settled or their user has left. Returns the functions that stop this. */
 export function pruneDrafts(engage: Engage): (() => void)[] {
   const onState = (state: State): void => void update(({ user }) => (state.name === "open" ? user === userOf(engage) : !hasLeft(state)));
+  const remove = (delivery: Key): void => void update(({ key }) => key !== keyOf(delivery));
   onState(engage.state);
   return [
     engage.on("state", onState),
-    engage.on("confirm", (confirm) => confirm.settled && update(({ key }) => key !== keyOf(confirm))),
-    // The `withdraw` event would miss deliveries that wait or are in another tab. Heartbeats remove expired drafts.
+    engage.on("confirm", (confirm) => confirm.settled && remove(confirm)),
+    engage.on("withdraw", ({ delivery, reason }) => reason !== "moved" && reason !== "closed" && remove(delivery)),
+    // The tab that has the connection also sees deliveries that wait or are in another tab. Heartbeats remove expired drafts.
     engage.on("message", (event) => {
       const message = event.message as ServerMessage;
       update(({ key }) => !(message.type === "withdraw" && message.reason !== "moved" && key === keyOf(message)));
