@@ -130,10 +130,6 @@ const ROUTERS = {
     route("/app/reports?tab=2");
     return { path: () => location.pathname.slice(4), navigate: route };
   },
-  "a router that keeps its route in memory"() {
-    const routes = ["/reports?tab=2"];
-    return { path: () => routes.at(-1), navigate: (url) => routes.push(url) };
-  },
 };
 
 for (const [name, start] of Object.entries(ROUTERS)) {
@@ -144,6 +140,17 @@ for (const [name, start] of Object.entries(ROUTERS)) {
     await page.getByRole("heading", { name: "Second" }).waitFor();
   });
 }
+
+test("Next does not open a `where` if the app's paths are not addresses", async () => {
+  await page.evaluate(() => {
+    views.stop();
+    kit.show(client, { path: () => "/reports/[id]", navigate: route });
+  });
+  await offer({ kind: "tour", where: "/reports/[id]", stops: [{ title: "First" }, { title: "Second", where: "/teams/[id]" }] });
+  await next().click();
+  await page.getByRole("heading", { name: "First" }).waitFor({ state: "hidden" });
+  assert.deepEqual(await routed(), []);
+});
 
 test("a link to a hash route keeps the page's query", async () => {
   await page.evaluate(() => history.replaceState(null, "", "?from=mail#/reports"));

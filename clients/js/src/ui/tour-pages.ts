@@ -27,12 +27,13 @@ export const openPage = (stop: Stop, path: string): void => {
   const { href, where = "" } = stop;
   // The pattern of `../index.html` can also match the page that has the link.
   if (isOwnPage(stop, path) && (where || !/^\./.test(`${href}`))) return;
-  // `where` is in the terms of the app's `path`, which may be a hash route, omit a base path, or not be in the URL at all.
+  // `where` is in the terms of the app's `path`. Unless that is a hash route or the end of the URL's path, it is no address.
   const { pathname, hash } = location;
   const own = barePath(path);
   if (href || !/^\/(?!\/)[^*]*$/.test(where)) followLink(href);
-  else if (!isHashRoute(path) && pathname.endsWith(own)) followLink(pathname.slice(0, pathname.length - own.length) + where);
-  else if (!askRouter(where) && isHashRoute(path)) location.hash = (hash.startsWith("#!") ? "!" : "") + where;
+  else if (isHashRoute(path)) {
+    if (!askRouter(where)) location.hash = (hash.startsWith("#!") ? "!" : "") + where;
+  } else if (pathname.endsWith(own)) followLink(pathname.slice(0, pathname.length - own.length) + where);
 };
 
 /** Returns a stop with the page that it names, or else with the page of the nearest earlier stop or of the tour. */

@@ -1,1 +1,0 @@
-import{TemplateGallery as e}from"./TemplateGallery-gxGBhjK1.js";import{lt as t,vr as n}from"./index-VEboPtl6.js";var r=n();function i(){return r.jsx(t,{title:`New campaign`,description:`Choose a template. You can change everything before you launch it.`,children:r.jsx(e,{})})}export{i as default};

@@ -1,1 +1,0 @@
-import{Dn as e,Jn as t,On as n}from"./index-VEboPtl6.js";var r=t({queryKey:[`attributes`],queryFn:({signal:t})=>n(e.GET(`/v1/attributes`,{signal:t})),staleTime:6e4});export{r as t};

@@ -1,1 +1,0 @@
-import{An as e,Mn as t,f as n,jn as r}from"./index-VEboPtl6.js";var i=t=>`${e}record-${t}`,a=({path:e,name:n})=>t(i(e),n);function o(e,t){let a=n(e).filter(e=>e.path===t);return a.find(({name:e})=>e===r(i(t)))??a[0]??null}export{o as n,a as t};

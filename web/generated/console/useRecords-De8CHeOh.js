@@ -1,1 +1,0 @@
-import{r}from"./rolldown-runtime-BLXQ4ufn.js";import{Cn as t,f as n,h as e,p as i,yr as a}from"./index-VEboPtl6.js";var o=r(a(),1);function s(){return o.useSyncExternalStore(e,i),n(t().name)}export{s as t};
