@@ -43,6 +43,7 @@ services:
   nginx:
     image: nginx:stable
     restart: unless-stopped
+    # Keep these on loopback: nginx trusts X-Forwarded-For in the connections that Docker forwards from the host.
     ports: ["127.0.0.1:7400:8080", "127.0.0.1:8000:80"]
     volumes: ["./compose/nginx.conf:/etc/nginx/nginx.conf:ro,z"]
     networks: {default: {ipv4_address: 10.74.0.10}}
@@ -50,6 +51,7 @@ services:
     extra_hosts: {n1: 10.74.0.11, n2: 10.74.0.12, n3: 10.74.0.13}
 
 # The addresses are fixed, because nginx resolves names only at startup. Change them if your network uses this range.
+# compose/nginx.conf names the subnet's first address, which Docker gives to the gateway.
 networks:
   default:
     ipam: {config: [{subnet: 10.74.0.0/28}]}

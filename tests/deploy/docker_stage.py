@@ -66,7 +66,8 @@ def single_node_restarts_with_its_data() -> None:
 
 def compose_uses_the_nginx_recipe() -> None:
     recipe = manual.blocks("proxies", "nginx", "nginx")[0]
-    expected = manual.substitute(recipe, {"127.0.0.1:8080": "8080", "engage.example.com": "localhost"})
+    real_ip = "    set_real_ip_from 10.74.0.1;\n    real_ip_header X-Forwarded-For;\n"
+    expected = manual.substitute(recipe, {"127.0.0.1:8080": "8080", "engage.example.com": "localhost", "http {\n": "http {\n" + real_ip})
     assert Path("packaging/compose/nginx.conf").read_text().endswith(expected), f"packaging/compose/nginx.conf should end with:\n{expected}"
 
 
