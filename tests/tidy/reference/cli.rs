@@ -4,6 +4,9 @@ use std::process::Command;
 
 use super::{check, escape, wrap};
 
+/// The page leaves this command's many options to its help.
+const BENCH: &str = "engage bench";
+
 /// The short help of a command that has no subcommands.
 struct Help {
     name: String,
@@ -43,12 +46,13 @@ fn cli_page_is_current() {
     let mut block = "## Common options\n\n".to_owned();
     block.extend(common.iter().map(|option| option.list_item()));
     for command in &commands {
-        block += &format!("\n## {}\n\n{}\n", command.name, wrap(&format!("{}.", escape(&command.about)), ""));
-        block.extend(command.options.iter().filter(|option| !common.contains(option)).map(Entry::list_item));
-        let accepted = common.iter().filter(|option| command.options.contains(option));
-        let names: Vec<String> = accepted.map(|option| format!("`{}`", option.name())).collect();
-        if !names.is_empty() {
-            block += &format!("- [Common options](#common-options): {}\n", names.join(", "));
+        // A command without options of its own already ends with a blank line.
+        block.truncate(block.trim_end().len());
+        block += &format!("\n\n## {}\n\n{}\n", command.name, wrap(&format!("{}.", escape(&command.about)), ""));
+        if command.name == BENCH {
+            block += &format!("Run `{BENCH} --help` for its jobs and options.\n");
+        } else {
+            block.extend(command.options.iter().filter(|option| !common.contains(option)).map(Entry::list_item));
         }
     }
     check("cli.md", &block);
