@@ -67,6 +67,9 @@ pub struct DeliveryBody {
 }
 
 /// Why a delivery is held back.
+///
+/// `app` means that it is deferred: it waits for its page or for the app. Delays that a campaign's state or audience
+/// causes are not reported.
 #[derive(Clone, Copy, Debug, Serialize, ToSchema)]
 #[schema(as = WaitsAnswer)]
 pub struct WaitsBody {

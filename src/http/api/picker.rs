@@ -32,6 +32,9 @@ pub struct Picker {
 /// Start the element picker
 ///
 /// Sends the picker to the user's browser as a test delivery, which lasts an hour. It replaces an open picker.
+///
+/// The delivery has the ID `engage:picker` and the payload `{"kind":"picker"}`. Its result is kept for an hour, or
+/// until eight more of the user's tests have settled. A merge discards the old ID's picker.
 #[utoipa::path(
     post, path = "/v1/users/{user}/picker", tag = "users", operation_id = "startPicker",
     params(schemas::UserPath),

@@ -32,6 +32,9 @@ use crate::util::clock;
 ///
 /// Idempotent on (user, engagement ID, window). Publishing the same key again changes nothing and returns the state of
 /// the existing delivery, so retries are always safe.
+///
+/// A `fire_and_forget` publish gets warnings about its payload only from this route, and not from a bulk publish. In a
+/// dry run, `queued` has no `window`.
 #[utoipa::path(
     post, path = "/v1/users/{user}/engagements", tag = "publish", operation_id = "publish",
     params(

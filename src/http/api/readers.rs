@@ -44,7 +44,7 @@ pub struct ReaderBody {
     pub said_at: u64,
     /// Percentage of the outcome storage limit used by the outcomes after this cursor.
     pub held_percent: u64,
-    /// Whether unread outcomes will soon be dropped unless the reader catches up.
+    /// Whether unread outcomes take 80% of `outcomes.max_bytes`, and will soon be dropped unless the reader catches up.
     pub at_risk: bool,
 }
 

@@ -218,6 +218,8 @@ pub async fn withdraw(api: web::Data<Api>, request: HttpRequest) -> Result<HttpR
 /// Allows the engagement to be shown to the user again, for example during testing or to repeat a survey. Open
 /// deliveries end as `withdrawn` with reason `reset`, and settled deliveries are cleared. The next publish of this ID
 /// counts as new. Idempotent.
+///
+/// If nothing was open, the reset's `withdrawn` outcome has a null `window`.
 #[utoipa::path(
     post, path = "/v1/users/{user}/engagements/{id}/reset", tag = "publish", operation_id = "reset",
     params(schemas::EngagementPath),

@@ -61,7 +61,7 @@ pub struct WebhookBody {
     pub state: &'static str,
     /// Position after the last delivered outcome.
     pub cursor: String,
-    /// Number of outcomes not processed yet.
+    /// Number of outcomes not processed yet. It includes those that the filters exclude for up to 30 seconds.
     pub behind: u64,
     /// Number of outcomes delivered.
     pub sent: u64,

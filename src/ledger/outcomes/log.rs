@@ -2,6 +2,9 @@
 //!
 //! The newest outcomes are stored individually and older ones in packed segments. Retention is limited by age and size.
 //! Outcomes that a named reader has not read are retained past the age limit.
+//!
+//! Outcomes are deleted at most 2% late. Unpacked outcomes count towards the size limit at their full size, and packed
+//! ones at their smaller size.
 
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;

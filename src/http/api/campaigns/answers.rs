@@ -48,6 +48,10 @@ const COLUMNS: &str = "columns";
 ///
 /// Returns one line with the latest data for each user who answered. If a user is asked again and sends no data, the
 /// earlier line is kept. Answers are available for as long as the campaign can be read.
+///
+/// A user has a line after finishing a step, completing or dismissing. For tours and messages without buttons, lines
+/// without data come from the outcome feed and share its retention.
+/// Duplicates are omitted, except for a `withdrawn` one whose ID has no other response.
 #[utoipa::path(
     get, path = "/v1/campaigns/{id}/answers", tag = "campaigns", operation_id = "campaignAnswers",
     params(schemas::CampaignPath, schemas::AnswersQuery),

@@ -215,6 +215,10 @@ pub struct TotalsBody {
     /// Number of users who completed each step, starting with step 1.
     pub steps: Vec<i64>,
     /// Number of users who never found the target of each step of a tour.
+    ///
+    /// A delivery counts once, whatever its devices and reloads, and tests do not count. For the first stop, the user
+    /// is subtracted as soon as it is shown. For a later stop, the user stays counted until they finish or dismiss that
+    /// stop.
     pub missing: Vec<i64>,
 }
 

@@ -36,7 +36,7 @@ pub struct RevisionBody {
     pub revision: u64,
     /// When it was saved. If `by` is `null`, this is when the campaign was created.
     pub at: u64,
-    /// The name of the API key that saved it. `null` for a revision from before the upgrade to 0.3.0.
+    /// The name of the API key that saved it. `null` if the current revision was dropped, or predates version 0.3.0.
     pub by: Option<String>,
     pub definition: Definition,
 }

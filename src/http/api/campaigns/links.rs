@@ -48,6 +48,8 @@ pub struct Link {
 /// A link opens the same delivery as the app does, whatever the campaign's audience. It is valid until it expires, or
 /// until its user is signed out or erased. Nothing is stored, so a link cannot be read again. Requires role
 /// `publish`, because a link can answer as its user. `auth.editors_create_links` also allows `editor`.
+///
+/// One invalid user ID fails the request. A draft, or a payload that is not a built-in survey, gives a warning.
 #[utoipa::path(
     post, path = "/v1/campaigns/{id}/links", tag = "campaigns", operation_id = "createLinks",
     params(schemas::CampaignPath),

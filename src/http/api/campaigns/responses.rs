@@ -125,6 +125,13 @@ pub(crate) fn empty_object() -> Box<RawValue> {
 /// Returns one line for each delivery in which a user sent data, so a repeating campaign has one line per user and
 /// round. The lines are unordered unless `limit` asks for a page. Responses are kept until the campaign is deleted and
 /// `outcomes.keep` has passed, or until the user is erased.
+///
+/// Closing a survey without a new answer does not change `at`. Use the same filters for every page. A response that
+/// changes in the meantime moves to the first page.
+///
+/// `columns=words` has UTC times and a byte order mark, and omits duplicates. Questions and choices have their newest
+/// title or label, and placeholders have their fallback. An ID appears only if no stored revision has its text. The
+/// title of a removed question ends in `(removed)`. Equal titles get a suffix, such as `(question 2)` or `(attribute)`.
 #[utoipa::path(
     get, path = "/v1/campaigns/{id}/responses", tag = "campaigns", operation_id = "campaignResponses",
     params(

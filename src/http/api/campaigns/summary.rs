@@ -98,6 +98,10 @@ pub struct QuestionProgress {
 /// revision that the user answered. A summary with more than 500 values of `by`, or more than 10,000 groups, is rejected
 /// with 400, unless `by` is a built-in view's answer or language: its rarest values then count as missing. With
 /// `top`, `by` may have 100,000 values. Repeating a request is cheap while no response changes.
+///
+/// If rare values count as missing, the counts of other rare values may be too low. With `top`, the counts are exact,
+/// the `null` group is kept too, and a tie goes to the value that sorts first. The values may then take up to 64 MiB,
+/// and the limit on groups still applies.
 #[utoipa::path(
     get, path = "/v1/campaigns/{id}/summary", tag = "campaigns", operation_id = "campaignSummary",
     params(schemas::CampaignPath, schemas::TimeRangeQuery, schemas::SummaryQuery),

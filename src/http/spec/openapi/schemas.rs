@@ -289,7 +289,7 @@ pub struct SummaryQuery {
 /// `at`, one per question, `attributes.<name>` for up to 100 attributes, and `data` and `attributes` as JSON. Text that
 /// a spreadsheet could interpret as a formula is prefixed with an apostrophe. The JSON columns have the exact values.
 /// A campaign with variants has `variant` after `at`. `columns=flags` appends `late` and `duplicate`, as `true` or
-/// `false`.
+/// `false`. If any revision has `record_page`, the last column is `$page`.
 #[derive(ToSchema)]
 #[schema(value_type = String)]
 pub struct ResponseTable(String);
