@@ -1,6 +1,8 @@
 //! The global cap: a user is shown a limited number of new campaigns per period (G14).
 //!
 //! The cap delays offers and grants. It never prevents a delivery or an assignment.
+//!
+//! The cap counts from when it is set. A longer period applies to the showings that were still within the previous one.
 
 use serde::{Deserialize, Serialize};
 

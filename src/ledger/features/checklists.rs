@@ -2,6 +2,9 @@
 //!
 //! The ticks are the item IDs that are `true` in the delivery's data. The ledger ticks an item with `request` itself
 //! once the user has completed that campaign, and an item with `done` once its placeholder yields true.
+//!
+//! If the requested campaign has a `window`, a completion whose window closed before the checklist was saved may be
+//! gone, and then gives no tick.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,8 @@
 //! Removes the answers of a deleted response from a user's delivery, record and remembered result.
+//!
+//! No later ack stores the answers again, with one exception: two merged IDs whose deliveries began in the same
+//! millisecond have the same window. A device that has missed its confirm then repeats its ack to the delivery that
+//! remains.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,6 @@
 //! Assigns a user to a variant, and counts the user's showing and conversion.
+//!
+//! After a winner is set, an offer that a device already holds keeps its variant until it is offered again.
 
 use super::participation::{Participation, Participations};
 use crate::ledger::campaign::Campaign;

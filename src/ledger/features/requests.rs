@@ -2,6 +2,9 @@
 //!
 //! A request uses the user's open delivery if there is one. Otherwise it begins a delivery under a new key. The records
 //! of the earlier deliveries stay in force until that one settles. `lapse` decides how long a request lasts.
+//!
+//! An open replay continues with its progress after `again`, as the new round's delivery. If an edit removes `repeat`,
+//! the replay can be finished only until its request lapses, and then counts too.
 
 use std::sync::Arc;
 

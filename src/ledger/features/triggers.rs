@@ -1,5 +1,7 @@
 //! Counts a user's events towards each campaign's trigger, and runs the trigger's timers.
 //!
+//! An event also counts after the user has received the campaign, if an edit of the trigger withdrew that offer.
+//!
 //! ```text
 //! counting ─ count reached ─ delayed ─ delay over ─ ready ─ delivery created ─ delivered ─ shown: entry removed
 //!     └───────────────────────────── not shown in time ─┴──────────────────────────┘

@@ -3,6 +3,8 @@
 //!
 //! A response that settled before a merge stays under its old ID, possibly on another shard. The ledger queues it as a
 //! [`PendingDuplicate`], which the merge service passes on.
+//!
+//! A late answer that arrives after a new round has begun always counts.
 
 use std::collections::BTreeSet;
 

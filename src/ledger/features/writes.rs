@@ -3,6 +3,9 @@
 //! Analytics SDKs retry and reorder their messages. Each attribute therefore keeps the time of its last write, and a
 //! removal keeps its time too, so that an older message cannot restore the value. Times are whole seconds. Within one
 //! second, the later arrival wins.
+//!
+//! Only a user's newest removals are remembered, and their number stops growing once the shard has room only for
+//! deliveries. In a merge, an attribute that the user removed after the other ID set it stays removed.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

@@ -12,6 +12,8 @@
 //! | Delivery | Record | A final record, or else the delivery | [`delivery_meets_record`] |
 //!
 //! As an exception, a delivery that the user has requested [`continues_beside`] a record.
+//! It still ends if the publisher has withdrawn the other copy, or if the other ID has completed a campaign that a
+//! request cannot repeat.
 
 use super::{discarded_by_merge, spread};
 use crate::ledger::features::{requests, unfinished};

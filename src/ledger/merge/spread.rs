@@ -1,5 +1,9 @@
 //! Merging device-scoped engagements. One of the two spreads continues for further devices, and each device keeps the
 //! progress that it made under either ID.
+//!
+//! If both IDs have the engagement open, the target's copy continues with its own lifetime and `max_offers`. A device
+//! with more progress under the source keeps its step, data and offer count, provided that `steps` match and its own
+//! copy has not ended.
 
 use super::{combine, discarded_by_merge};
 use crate::ledger::model::{EngagementId, LedgerTime, Scope, State, WindowId};

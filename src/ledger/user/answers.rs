@@ -2,6 +2,13 @@
 //!
 //! - While the delivery is open, stale data does not replace newer data.
 //! - After it has settled, a late answer is still stored (G12).
+//!
+//! A response that a late answer begins has the user's token tags only if the answer came in a hello or a device was
+//! connected. After a merge, a late answer is stored under the new ID. If the delivery had already settled with data
+//! under the old ID, that response stays as a duplicate.
+//!
+//! An edit can leave a survey with more questions than `steps`, and the extra questions share one step. Late answers to
+//! them therefore replace the stored answers of that step only if they complete the survey.
 
 use serde::{Deserialize, Serialize};
 
