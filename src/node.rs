@@ -3,6 +3,30 @@
 //!
 //! [`Node`] is the running node. Start reading at `start.rs`, which binds the sockets and finds the cluster.
 //! [`core::NodeCore`] is the node without sockets, shared with the simulation. [`Node::stop`] shows the shutdown order.
+//!
+//! # Limits and retention
+//!
+//! `src/ledger/capacity.rs` lists the collections of the ledger. These are the others:
+//!
+//! | Response store | Limit | Freed by |
+//! |---|---|---|
+//! | Responses, user index | `responses.max_bytes`, which does not count the index | Deleting the response or its campaign, retention, or erasing the user |
+//!
+//! | Cluster metadata | Limit | Freed by |
+//! |---|---|---|
+//! | Members, with their zones and roles | 128 | Removing the node |
+//! | Tombstones of removed members | 1,024 | Newer tombstones |
+//!
+//! | Each node | Limit | Freed by |
+//! |---|---|---|
+//! | Known disks, heartbeats and clocks of peers | One per member | Removing the node |
+//! | Runs (process starts) that wrote to this disk | 1,000 | Newer runs |
+//! | The node name of each known run | 1,024 | Newer runs |
+//! | Summary cache | 32 MiB | Newer summaries |
+//! | User actors, rate limit buckets | One per active user | Inactivity |
+//! | Metric series of nodes, webhooks and readers | One set per name ever used | A restart. Until then, a removed node's series are hidden, and those of deleted webhooks and readers are 0. |
+//!
+//! A reply between nodes is limited to 4 MiB, so campaign definitions, revisions and responses are read in pages.
 
 mod concurrent_start;
 pub mod backup;
