@@ -701,3 +701,11 @@ assert_paths_exist! {
     util::in_flight::{InProgress, InProgressGuard};
     util::rng::{Dice, SharedRng, dice, rng, simulate};
 }
+
+// The paths that were added up to df277f4.
+assert_paths_exist! {
+    ledger::campaign::registry::{CatalogScope};
+    ledger::campaigns::{CatalogScope};
+    ledger::targeting::tags::{TAGS_MAX_BYTES, Tags, TagsError};
+    telemetry::names::{RETENTION_LAG_SECONDS};
+}

@@ -591,6 +591,110 @@ def deletions(node: Node) -> Publisher:
     return to
 
 
+def start_in_the_past(node: Node, days: int) -> None:
+    """Starts the node with its wall clock set back. Later starts use the real clock."""
+    library = next(pathlib.Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"), None)
+    assert library, "libfaketime is missing; hint: install the Debian package libfaketime"
+    node.variables = {"LD_PRELOAD": str(library), "FAKETIME": f"-{days}d", "FAKETIME_DONT_FAKE_MONOTONIC": "1", "FAKETIME_DISABLE_SHM": "1"}
+    node.start()
+    node.variables = {}
+
+
+def topics(node: Node) -> Publisher:
+    """Rule version 11: topics, tuning, exclusive choices, stepless answers, ticks, moved responses and retention."""
+    to = Publisher(node)
+    choices = [{"id": "api", "text": "API"}, {"id": "none", "text": "None of these", "exclusive": True}]
+    questions = [
+        {"id": "nps", "type": "rating", "score": "nps", "title": "Recommend?"},
+        {"id": "uses", "type": "some", "title": "What do you use?", "choices": choices},
+        {"id": "why", "type": "text", "title": "Why?"},
+    ]
+    survey = {"payload": {"kind": "survey", "questions": questions}, "steps": 3}
+    items = [{"id": "team", "text": "Invite", "done": "{{has_team}}"}, {"id": "export", "text": "Export"}]
+    checklist = {"payload": {"kind": "engage.checklist", "title": "Get started", "items": items}, "steps": 1}
+    variants = [{"id": "a", "weight": 1}, {"id": "none", "weight": 1, "control": True}]
+    all_topics = [{"name": "Price", "keywords": ["price", "can't afford"]}, {"name": "Größe", "keywords": ["größe"]}]
+
+    def write(method: str, path: str, body: Any = None) -> None:
+        response = node.call(method, path, body)
+        assert response.status < 300, response.text
+
+    def read(path: str) -> Any:
+        return node.call("GET", path).json()
+
+    def answer(user: str, id: str, step: int, **data: Any) -> None:
+        write("POST", f"/v1/campaigns/{id}/users", {"users": [user]})
+        phone = Screen(node, user, "phone")
+        phone.ack(id, step, data=data)
+        phone.close()
+
+    def expire_response() -> None:
+        """Deletes a response by retention, then extends the period. The summary keeps the earlier cutoff."""
+        start_in_the_past(node, days=31)
+        put_campaign(node, "uses", engagement=survey, audience="listed", remember=["nps"])
+        answer("expired", "uses", 3, nps=5, uses=["api"], why="expired price")
+        node.stop()
+        node.start()
+        write("PUT", "/v1/settings", {"keep_responses": "30d"})
+        node.until("the response has expired", lambda: not node.call("GET", "/v1/campaigns/uses/responses").lines())
+        # The cutoff of this period does not reach the earlier cutoff within a year.
+        write("PUT", "/v1/settings", {"keep_responses": "400d"})
+        # The API does not report that the first round under the new period has run.
+        time.sleep(3)
+
+    def run_experiment(id: str, tuning: int, users_count: int) -> None:
+        put_campaign(node, id, audience="listed", variants=variants, goal={"event": "paid", "within": "2s", "tuning": tuning})
+        users = [f"{id}-{number}" for number in range(users_count)]
+        write("POST", f"/v1/campaigns/{id}/users", {"users": users})
+        for number, user in enumerate(users):
+            Screen(node, user, "phone").close()
+            if number % 2:
+                write("POST", f"/v1/users/{user}/events", {"event": "paid"})
+        to.reads += [f"/v1/campaigns/{id}/definition", f"/v1/campaigns/{id}/experiment"]
+        node.until("all users have matured", lambda: sum(variant["matured"] for variant in read(to.reads[-1])["variants"]) == users_count)
+
+    def remove_campaign(id: str) -> None:
+        """Removes a deleted campaign by reusing its ID. Its outcomes still have answers."""
+        put_campaign(node, id, engagement=survey, audience="listed")
+        answer(f"leaver-of-{id}", id, 3, nps=1, uses=["api"], why="removed")
+        write("DELETE", f"/v1/campaigns/{id}")
+        put_campaign(node, id, engagement=survey, audience="listed")
+        to.reads.append(f"/v1/campaigns/{id}/summary")
+
+    def respond(suffix: str) -> None:
+        # A merge moves the remembered answers of a settled response, and an open response itself.
+        for user, step, why in (("settled", 3, "I can\u2019t afford it"), ("moved", 1, "GRÖSSE"), ("deleted", 1, "deleted price")):
+            answer(f"guest-{user}-{suffix}", "uses", step, nps=2, uses=["none"], why=why)
+            write("POST", f"/v1/users/{user}-{suffix}/merge", {"from": f"guest-{user}-{suffix}"})
+        write("DELETE", f"/v1/campaigns/uses/responses/deleted-{suffix}")
+        answer(f"stepless-{suffix}", "short", 0, nps=4)
+        answer(f"inviter-{suffix}", "start", 0)
+        # The tick stays when the attribute becomes false again.
+        for has_team in (True, False):
+            write("PATCH", f"/v1/users/inviter-{suffix}/attributes", {"has_team": has_team})
+        remove_campaign(f"exit-{suffix}")
+        to.published |= {f"{user}-{suffix}": {} for user in ("settled", "moved", "deleted", "stepless", "inviter")}
+
+    expire_response()
+    put_campaign(node, "short", engagement={**survey, "steps": 1}, audience="listed")
+    put_campaign(node, "start", engagement=checklist, audience="listed", personalize=["has_team"])
+    write("PUT", "/v1/topics", {"topics": all_topics[:1]})
+    # The interval depends on the tuning. It needs ten users with and ten without a conversion in each variant.
+    run_experiment("tuned-in-snapshot", tuning=100, users_count=100)
+    respond("in-snapshot")
+    take_snapshots(node)
+    write("PUT", "/v1/topics", {"topics": all_topics})
+    run_experiment("tuned-in-log", tuning=500, users_count=4)
+    respond("in-log")
+    # The follow-up shows whose answers are remembered. Its users get it now, so that its windows are part of the sample.
+    put_campaign(node, "help", audience={"match": {"$campaign": {"id": "uses", "match": {"answer.nps": 2}}}})
+    for user in to.published:
+        Screen(node, user, "phone").close()
+    results = (f"/v1/campaigns/{id}/{part}" for id in ("uses", "short", "start") for part in ("responses?limit=100", "summary"))
+    to.reads += ["/v1/settings", "/v1/topics", "/v1/campaigns/uses/definition", "/v1/campaigns/uses/summary?by=$topic", *results]
+    return to
+
+
 class Sample:
     """What is made of one sample: its folder here, and one for the nodes that make it."""
 
@@ -708,6 +812,7 @@ LATER: dict[str, tuple[str, Callable[[Sample], None]]] = {
     "experiments": ("db8544f", lambda sample: one_node(sample, sample.node(FEW_SHARDS), experiments)),
     "requests": ("7caf48e", lambda sample: one_node(sample, sample.node(FEW_SHARDS), requests)),
     "deletions": ("5274d2f", lambda sample: one_node(sample, sample.node(FEW_SHARDS), deletions)),
+    "topics": ("df277f4", lambda sample: one_node(sample, sample.node(FEW_SHARDS), topics)),
 }
 
 SAMPLES: dict[str, Callable[[Sample], None]] = {

@@ -59,6 +59,8 @@ class Node:
         self.port, cluster_port = free_ports(2)
         self.cluster_address = f"{cluster_host}:{cluster_port}"
         self.process: subprocess.Popen[bytes] | None = None
+        # Environment variables that are not settings.
+        self.variables: dict[str, str] = {}
 
     def environment(self) -> dict[str, str]:
         settings = {
@@ -68,7 +70,7 @@ class Node:
             "http.listen": f"127.0.0.1:{self.port}",
             "cluster.listen": self.cluster_address,
         }
-        return {f"ENGAGE_{key.replace('.', '__').upper()}": value for key, value in settings.items()}
+        return {f"ENGAGE_{key.replace('.', '__').upper()}": value for key, value in settings.items()} | self.variables
 
     def secrets(self) -> tuple[str, str]:
         """An admin's key and the secret of tokens: those that it was given, or has made."""
