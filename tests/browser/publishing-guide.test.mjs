@@ -5,7 +5,9 @@ import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer, request as forward } from "node:http";
+import { createServer as createTcpServer } from "node:net";
 import { join } from "node:path";
+import { json } from "node:stream/consumers";
 import { after, before, describe, test } from "node:test";
 import { promisify } from "node:util";
 import { startNode } from "./lib/node.mjs";
@@ -56,6 +58,33 @@ async function startProxy(context, node, faults) {
   return proxy;
 }
 
+/** Starts a server that accepts connections and never responds. */
+async function startHungNode(context) {
+  const sockets = [];
+  const server = createTcpServer((socket) => socket.once("data", () => sockets.push(socket)).on("error", () => {}));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  context.after(() => {
+    server.close();
+    for (const socket of sockets) socket.destroy();
+  });
+  return { url: `http://127.0.0.1:${server.address().port}`, requestCount: () => sockets.length };
+}
+
+/** Starts a stand-in for a node without a quorum: a bulk publish returns 200, and every item has a retryable error. */
+async function startIsolatedNode(context) {
+  const isolated = { url: "", requests: [] };
+  const server = createServer(async (request, response) => {
+    const { users, engagement } = await json(request);
+    isolated.requests.push(users);
+    const error = { id: engagement.id, status: "error", code: "unavailable", detail: "no quorum", retry_after: 0 };
+    response.end(JSON.stringify({ results: users.map((user) => ({ user, ...error })) }));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  context.after(() => server.close());
+  isolated.url = `http://127.0.0.1:${server.address().port}`;
+  return isolated;
+}
+
 test("curl examples print the documented responses, with the generated key", async (context) => {
   const cwd = home();
   const node = await startNode({ settings: { "node.data_dir": join(cwd, "data"), "auth.api_keys": "" } });
@@ -79,10 +108,25 @@ for (const language of ["python", "js"]) {
     const examples = BLOCKS.filter((block) => block.language === language);
     let node;
 
-    function publish({ url, user = "ann", key = PUBLISH_KEY }) {
-      assert.equal(examples.length, 1);
-      const code = examples[0].code.replace('"ann"', JSON.stringify(user));
-      return run({ language, code }, { variables: { ENGAGE_URL: url, ENGAGE_API_KEY: key } });
+    function runWithNodes(code, urls, key = PUBLISH_KEY) {
+      return run({ language, code }, { variables: { ENGAGE_URLS: urls.join(","), ENGAGE_API_KEY: key } });
+    }
+
+    function publish({ url, user = "ann", key }) {
+      return runWithNodes(examples[0].code.replace('"ann"', JSON.stringify(user)), [url], key);
+    }
+
+    /** Runs both blocks: a single publish to `user`, and then a bulk publish to `users`. */
+    function publishMany({ urls, user, users }) {
+      assert.equal(examples.length, 2, "the guide has a single publish and a bulk publish");
+      const single = examples[0].code.replace('"ann"', JSON.stringify(user));
+      return runWithNodes(single + examples[1].code.replace('["ann", "bob"]', JSON.stringify(users)), urls);
+    }
+
+    /** Runs the bulk publish without the first block's last paragraph, which is its single publish. */
+    function publishOnlyMany(urls, users) {
+      const functions = examples[0].code.slice(0, examples[0].code.lastIndexOf("\n\n") + 1);
+      return runWithNodes(functions + examples[1].code.replace('["ann", "bob"]', JSON.stringify(users)), urls);
     }
 
     before(async () => {
@@ -114,6 +158,35 @@ for (const language of ["python", "js"]) {
       const proxy = await startProxy(context, node, []);
       await assert.rejects(publish({ url: proxy.url, key: READ_KEY }), { stderr: /failed with 403: .*forbidden/ });
       assert.equal(proxy.requestCount, 1);
+    });
+
+    test("skips a hung node, and does not return to it", async (context) => {
+      const hung = await startHungNode(context);
+      assert.equal(await publishMany({ urls: [hung.url, node.url], user: "dan", users: ["eve"] }), "queued");
+      assert.equal(hung.requestCount(), 1);
+      for (const user of ["dan", "eve"]) assert.equal((await node.api.deliveries(user)).length, 1);
+    });
+
+    test("reports a failed bulk item without retrying it", async (context) => {
+      await node.api.publish("gus", { id: "report-4", payload: { title: "Other content" } });
+      const proxy = await startProxy(context, node, []);
+      const output = await publishMany({ urls: [proxy.url], user: "fay", users: ["gus", "hal"] });
+      assert.match(output, /^queued\nfailed: gus different_engagement .+$/);
+      assert.equal(proxy.requestCount, 2);
+      assert.equal((await node.api.deliveries("hal")).length, 1);
+    });
+
+    test("retries bulk items on the next node", async (context) => {
+      const isolated = await startIsolatedNode(context);
+      assert.equal(await publishOnlyMany([isolated.url, node.url], ["ida", "jon"]), "");
+      assert.deepEqual(isolated.requests, [["ida", "jon"]]);
+      for (const user of ["ida", "jon"]) assert.equal((await node.api.deliveries(user)).length, 1);
+    });
+
+    test("reports a bulk item that fails five times", async (context) => {
+      const isolated = await startIsolatedNode(context);
+      assert.equal(await publishOnlyMany([isolated.url], ["kim"]), "failed: kim unavailable no quorum");
+      assert.equal(isolated.requests.length, 5);
     });
   });
 }
