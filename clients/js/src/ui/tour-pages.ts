@@ -27,7 +27,8 @@ export const openPage = (stop: Stop, path: string): void => {
   const { href, where = "" } = stop;
   // The pattern of `../index.html` can also match the page that has the link.
   if (isOwnPage(stop, path) && (where || !/^\./.test(`${href}`))) return;
-  // `where` is in the terms of the app's `path`. Unless that is a hash route or the end of the URL's path, it is no address.
+  // `where` is written like the result of the app's `path` option. It can be turned into a URL only if that result is
+  // a hash route or the end of `location.pathname`. With any other router, the stop needs an `href`.
   const { pathname, hash } = location;
   const own = barePath(path);
   if (href || !/^\/(?!\/)[^*]*$/.test(where)) followLink(href);
