@@ -130,6 +130,18 @@ test("a snooze keeps an info question's answer, and a missing write-in is asked 
   await textbox(page, "Other").waitFor();
 });
 
+test("a snooze stores the choices beside an empty write-in, and returns to them", async () => {
+  const uses = { id: "uses", type: "some", title: "uses", choices: [..."ab"].map((id) => ({ id, text: id })), other: true };
+  await live.put({ ...SURVEY, questions: [uses, text("why")] }, { engagement: { snooze: "1s" } });
+  const page = await live.open();
+  for (const name of ["a", "Other"]) await page.getByRole("checkbox", { name, exact: true }).check();
+  await press(page, "close");
+  await live.reaches({ data: { uses: ["a", "other"], $lang: "en" } });
+  await page.reload();
+  await textbox(page, "Other").waitFor();
+  assert.equal(await page.locator(":checked").count(), 2);
+});
+
 test("a correction on a later page or in another tab stays when the user returns", async (t) => {
   const [browser, site, node] = await Promise.all([openEngine(), startPages(), startNode()]);
   t.after(() => Promise.all([browser.close(), site.close(), node.remove()]));

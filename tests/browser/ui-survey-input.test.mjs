@@ -81,6 +81,53 @@ test("Other shows and focuses its field, and needs text", async () => {
   await live.reaches({ state: "completed", data: { role: "other", "role.other": "Owner", $lang } });
 });
 
+test("closing stores the choices beside an empty write-in, but not too few or too many", async () => {
+  const some = (id, limits) => question("some", id, { choices: choices("ab"), other: true, ...limits });
+  const role = question("one", "role", { choices: choices("ab"), other: true });
+  const page = await open(onOnePage(some("uses"), role, some("few", { min: 2 }), some("many", { max: 1 }), question("rating", "speed")));
+  for (const [name, values] of Object.entries({ uses: ["a", "b", "other"], few: ["other"], many: ["a", "other"] })) {
+    for (const value of values) await page.getByRole("group", { name }).locator(`[value=${value}]`).check();
+  }
+  await radio(page, "role", "other").check();
+  await radio(page, "speed", 4).check();
+  await press(page, "close");
+  await live.reaches({ state: "dismissed", data: { uses: ["a", "b", "other"], role: "other", speed: 4, $lang } });
+});
+
+test("closing stores the choices beside a write-in that is too long", async () => {
+  const page = await open([question("some", "uses", { choices: choices("ab"), other: true })]);
+  for (const name of ["a", "Other"]) await page.getByRole("checkbox", { name, exact: true }).check();
+  // The limit applies only once an input method has finished composing.
+  const session = await page.context().newCDPSession(page);
+  await session.send("Input.imeSetComposition", { text: "あ".repeat(501), selectionStart: 501, selectionEnd: 501 });
+  await page.locator("[name=close]").dispatchEvent("click");
+  await live.reaches({ state: "dismissed", data: { uses: ["a", "other"], $lang } });
+});
+
+test("a language without built-in labels gets no English hints, in the app and on a link's first screen", async () => {
+  const uses = question("some", "uses", { choices: choices("abc"), min: 2 });
+  const role = question("one", "role", { choices: choices("xy"), optional: true });
+  const shownWords = async (page) => (await page.locator(".body").innerText()).split(/\s+/).filter(Boolean).join(" ");
+  await live.put({ kind: "survey", lang: "fi", questions: onOnePage(uses, role) });
+  const page = await live.open();
+  await radio(page, "role", "x").check();
+  assert.equal(await shownWords(page), "uses a b c role x y");
+  assert.equal(await page.getByRole("radiogroup").getAttribute("aria-required"), "false");
+  await page.getByRole("button", { name: "Clear" }).click();
+  assert.equal(await page.locator(":checked").count(), 0);
+  await page.getByRole("checkbox").first().check();
+  await press(page, "next");
+  assert.equal(await page.locator("#fault").textContent(), "Choose at least 2.");
+
+  const link = await live.openLink();
+  await sees(link, "uses");
+  assert.equal(await shownWords(link), "uses a b c");
+  await live.put({ kind: "survey", lang: "fr-CA", questions: onOnePage(uses, role) });
+  await page.getByText("Facultatif").waitFor();
+  await radio(page, "role", "x").check();
+  assert.equal(await shownWords(page), "uses Choisissez-en 2–3. a b c role Facultatif Effacer x y");
+});
+
 test("an exclusive choice stands alone, keeps its position and satisfies min", async () => {
   const all = choices("abcdefghijklmnopqrst");
   all[3].exclusive = all[19].exclusive = true;

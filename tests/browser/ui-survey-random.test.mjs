@@ -12,6 +12,8 @@ import { until } from "./lib/wait.mjs";
 
 const FIRST_SEED = Number(process.env.ENGAGE_TEST_SEED ?? 21);
 const ROUNDS = Number(process.env.ENGAGE_TEST_ROUNDS ?? 8);
+// Otherwise the file would pass without any test.
+assert.ok(Number.isInteger(FIRST_SEED) && ROUNDS >= 1, "ENGAGE_TEST_SEED must be an integer, and ENGAGE_TEST_ROUNDS at least 1");
 /** For this many actions, the user also takes detours. */
 const DETOUR_ACTIONS = 30;
 
@@ -104,7 +106,8 @@ class Round {
     if (this.log.length > DETOUR_ACTIONS) return proceed();
     const wouldEnd = !invalid && model.label !== "Next";
     const field = rng.pick(model.page);
-    const isNewPage = model.trail.length && !model.fields.slice(model.at).some(({ wasSent }) => wasSent);
+    const isNewPage = !model.fields.slice(model.at).some(({ wasSent }) => wasSent);
+    const lacksWriteIn = model.page.some((one) => one.selected.includes("other") && !one.text.trim() && model.isWithinLimits(one));
     const weighted = [
       [wouldEnd ? 1 : 12, proceed],
       [8, () => this.edit(field)],
@@ -115,7 +118,7 @@ class Round {
       [model.trail.length && 4, () => this.back()],
       [!this.log.slice(-3).includes("reload") && 4, () => this.reload()],
       [2, () => this.setOffline(!this.isOffline)],
-      [this.isInApp && this.survey.payload.closable && isNewPage && 1, () => this.close()],
+      [this.isInApp && this.survey.payload.closable && isNewPage && (lacksWriteIn ? 12 : model.trail.length && 1), () => this.close()],
     ];
     return rng.pick(weighted.flatMap(([weight, action]) => Array(weight || 0).fill(action)))();
   }
@@ -195,7 +198,7 @@ class Round {
 
   async close() {
     await this.operate("close");
-    const fields = this.model.page.filter((field) => (field.selected.length || field.isFollowed) && this.model.isValid(field));
+    const fields = this.model.page.filter((field) => (field.selected.length || field.isFollowed) && this.model.isWithinLimits(field));
     this.selectedAtClose = Object.fromEntries(fields.map((field) => [field.id, this.model.answer(field)]));
   }
 

@@ -133,6 +133,14 @@ test("a survey reports each step, and its thank-you message outlives a withdraw"
   ]);
 });
 
+test("the back button stores the choices beside an empty write-in", async () => {
+  const host = await load();
+  await host.offer({ kind: "survey", questions: [MISSING] });
+  for (const text of ["Speed", "Other"]) await host.page.getByText(text).tap();
+  await host.send({ type: "back" });
+  assert.deepEqual((await host.last("dismiss")).data?.missing, ["speed", "other"]);
+});
+
 test("a filled quota closes only an untouched survey, and a settled banner closes at its end", async () => {
   const host = await load();
   const filled = { type: "withdraw", ...KEY, reason: "moved", may_finish: true };

@@ -96,10 +96,15 @@ export class FormModel {
   }
 
   isValid(field) {
-    const { type, input, optional, selected, text, min = 1, max = Infinity } = field;
+    const { type, input, optional, selected, text } = field;
     if (this.answer(field) === null) return optional || type === "info";
     if (input in CHECKED_TEXTS) return Object.values(CHECKED_TEXTS[input]).includes(this.answer(field));
     if (selected.includes("other") && !text.trim()) return false;
+    return this.isWithinLimits(field);
+  }
+
+  isWithinLimits(field) {
+    const { type, selected, min = 1, max = Infinity } = field;
     return type !== "some" || isExclusive(field, selected[0]) || (selected.length >= min && selected.length <= max);
   }
 

@@ -110,7 +110,7 @@ export function helpOf({ type, text, min, max, choices = [], other }: Question, 
   if (help || type !== "some") return help;
   const count = choices.filter(({ exclusive }) => !exclusive).length + (other ? 1 : 0);
   const [least, most] = [within(min, 1, count, 1), within(max, 1, count, count)];
-  return least > 1 || most < count ? speech.word("choose", least < most ? `${least}–${most}` : least) : "";
+  return least > 1 || most < count ? speech.hint("choose", least < most ? `${least}–${most}` : least) : "";
 }
 
 /** Returns the attributes that give a control or group its question's title, help text and error. */
@@ -163,13 +163,18 @@ export function stored(question: Question, speech: Speech, answers: Answers): An
 
 /** Returns what is wrong with the answer, or an empty string. The browser's own messages are in the wrong language. */
 export function fault(question: Question, speech: Speech, container: Element, answer: Answer): string {
-  const { type, optional, min, max } = question;
   const wrong = container.querySelector<HTMLInputElement>("input:invalid,textarea:invalid");
   if (wrong?.validity.typeMismatch) return `${speech.word("format")} (name@example.com)`;
   if (wrong) return speech.word(wrong.matches(".own") ? "specify" : "required");
   if (asksNumber(question) && typeof answer === "string" && !parseNumber(answer, numberLangs(speech))) {
     return `${speech.word("format")} (${suggestNumbers(answer, speech.lang).join(" / ")})`;
   }
+  return countFault(question, speech, answer);
+}
+
+/** Returns the error for too few or too many choices, or an empty string. */
+export function countFault(question: Question, speech: Speech, answer: Answer): string {
+  const { type, optional, min, max } = question;
   const count = Array.isArray(answer) ? answer.length : 0;
   const least = Math.max(Number(min) || 0, optional ? 0 : 1);
   if (type !== "some" || (optional && !count) || isExclusive(question, [answer].flat()[0])) return "";

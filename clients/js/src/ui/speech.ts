@@ -11,6 +11,8 @@ export interface Speech {
   /** A text of the payload; empty where there is none. */
   text(texts: Texts | undefined): string;
   word(word: Word, count?: number | string): string;
+  /** Like `word`, but empty instead of English if the language has no built-in labels. */
+  hint(word: Word, count?: number | string): string;
 }
 
 const NAMES = ["close", "back", "next", "skip", "send", "done", "other", "least", "most", "open", "required", "format", "full", "unsent", "collapse", "dismiss", "unavailable", "completed", "clear", "optional", "specify", "limit", "choose"] as const;
@@ -48,7 +50,9 @@ export function createSpeech(payload: Payload, preferred: readonly string[]): Sp
   const itemTexts = isChecklist(payload) ? payload.items.map((item) => item.text) : [];
   const sample = [payload.title, payload.text, ...parts.map((part) => part.title), ...itemTexts].find((texts) => texts && typeof texts === "object");
   const lang = tagOf(sample ? langOf(sample as object) : (own[0] ?? preferred[0] ?? "en"));
-  const words = (WORDS[chooseLanguage(Object.keys(WORDS), [lang]) ?? "en"] as string).split("|");
+  const labelLang = chooseLanguage(Object.keys(WORDS), [lang]);
+  const words = (WORDS[labelLang ?? "en"] as string).split("|");
+  const word: Speech["word"] = (name, count) => (words[NAMES.indexOf(name)] as string).replace("#", String(count));
   return {
     lang,
     dir: isRightToLeft(lang) ? "rtl" : "ltr",
@@ -57,7 +61,8 @@ export function createSpeech(payload: Payload, preferred: readonly string[]): Sp
       const text = texts && typeof texts === "object" ? texts[langOf(texts)] : texts;
       return typeof text === "string" ? text : "";
     },
-    word: (word, count) => (words[NAMES.indexOf(word)] as string).replace("#", String(count)),
+    word,
+    hint: labelLang ? word : () => "",
   };
 }
 

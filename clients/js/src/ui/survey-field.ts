@@ -2,7 +2,7 @@
  * One question on a form: its title, help text, controls and error.
  */
 import type { Answer, Answers } from "./answers.ts";
-import { make } from "./dom.ts";
+import { icon, make } from "./dom.ts";
 import { limitEdit } from "./field-limit.ts";
 import type { Question } from "./payload.ts";
 import { controls, fault, helpOf, maxLengthOf, read } from "./questions.ts";
@@ -37,6 +37,8 @@ export interface Field {
   /** Focuses the control that needs input next. Returns false if the question has none. */
   focus(): boolean;
 }
+
+const UNDO = "M9 14L4 9l5-5M4 9h10a5.5 5.5 0 0 1 0 11h-3";
 
 export const isLink = ({ type, href }: Question): boolean => type === "info" && !!href;
 
@@ -110,9 +112,13 @@ export function createField({ question, speech, values, suffix, isShared, hasRoo
   title.id += suffix;
   const error = make("p", { class: "fault", id: `fault${suffix}`, role: "alert" });
   // A question that has its own page has the Skip button instead.
-  const mark = isShared && !!optional && type !== "info" && make("span", {}, speech.word("optional"));
-  const clearButton = canClear && button(speech.word("clear"), "bare", `clear${suffix}`, clear);
+  const mark = isShared && !!optional && type !== "info" && make("span", {}, speech.hint("optional"));
+  const clearButton = canClear && button(speech.hint("clear"), "bare", `clear${suffix}`, clear);
   if (clearButton) clearButton.setAttribute("aria-describedby", title.id);
+  if (clearButton && !clearButton.textContent) {
+    clearButton.setAttribute("aria-label", speech.word("clear"));
+    clearButton.append(icon(UNDO));
+  }
   const optionalRow = (mark || clearButton) && make("div", { class: "optional" }, mark, clearButton);
   const help = paragraph(speech, helpOf(question, speech), { id: `help${suffix}` });
   const element = make(

@@ -4,7 +4,7 @@
 import type { Answer, Answers } from "./answers.ts";
 import { make } from "./dom.ts";
 import type { Question } from "./payload.ts";
-import { stored } from "./questions.ts";
+import { countFault, stored } from "./questions.ts";
 import type { Speech } from "./speech.ts";
 import { createField, type Field, isLink, linkButton } from "./survey-field.ts";
 import { shareScale } from "./survey-pages.ts";
@@ -162,7 +162,10 @@ export function createForm({ page, speech, values, header, intro, isClosable, en
     input,
     validate,
     selections() {
-      const valid = fields.filter((field) => field.question.type !== "text" && !field.fault());
+      // A missing or overlong write-in does not invalidate the choices.
+      const valid = fields.filter(
+        ({ question, answer, fault }) => question.type !== "text" && !(answer() === null ? fault() : countFault(question, speech, answer())),
+      );
       return Object.fromEntries(valid.map((field) => [field.question.id, field.answer()]));
     },
   };
