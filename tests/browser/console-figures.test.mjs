@@ -31,6 +31,42 @@ after(() => {
 const open = (t, path) => openConsole(t, browser, node, { path: `/campaigns/${path}` });
 const stat = (page, name) => page.getByRole("figure", { name, exact: true });
 
+test("the rates agree with the number of responses, whichever is read first", async (t) => {
+  const rename = (name) => putCampaign(node.api, "first", survey(NPS), { name });
+  await rename("First");
+  for (const user of ["ann", "bob"]) await people.answer(user, "first", 0);
+  const page = await open(t, "first");
+  const expectFigures = (pattern) => expectText(page.locator(".stats"), pattern);
+  /** Delays the requests for `path` until the returned function is called. */
+  async function hold(path) {
+    let release;
+    const released = new Promise((resolve) => {
+      release = resolve;
+    });
+    await page.route(
+      ({ pathname }) => pathname === `/v1/campaigns/${path}`,
+      (route) => released.then(() => route.continue()),
+    );
+    return release;
+  }
+  await expectFigures(/Responses 0 .* Response rate 0% 0 of 2/);
+
+  // The new name shows that the page has read the campaign after the answer.
+  const releaseSummary = await hold("first/summary");
+  await people.answer("ann", "first", 1, { nps: 9 });
+  await rename("Second");
+  await page.getByRole("heading", { name: "Second" }).waitFor();
+  await expectFigures(/Responses 0 .* Response rate 0% 0 of 2 shown Completion rate 0%/);
+  await expectText(region(page, "Funnel"), /0 stored responses.* Completed 0 /);
+
+  const releaseCampaign = await hold("first");
+  await people.answer("bob", "first", 1, { nps: 9 });
+  releaseSummary();
+  await expectFigures(/Responses 2 .* Response rate 100% 2 of 2/);
+  releaseCampaign();
+  await expectFigures(/Completion rate 100% 2 of 2/);
+});
+
 test("the funnel keeps a replaced question apart, and counts a rating without a step", async (t) => {
   await putCampaign(node.api, "replaced", survey(NPS, text("why")));
   await people.answer("ann", "replaced", 2, { nps: 9, why: "Fast" });
@@ -86,6 +122,24 @@ test("a CSAT grid pools its rows, and counts a user who left it once", async (t)
   await expectText(stat(page, "CSAT"), "33.3% Rate us 3 ratings");
   await expectText(region(page, "Funnel"), "responses. 2. Speed 1 50% 3. Design 2 100% 1 left on this page Completed");
 });
+
+// The node scores single questions only, so the console repeats its formulas for grids.
+for (const [label, score, ratings] of [
+  // This NPS is -6.25, which JavaScript and Rust round differently.
+  ["NPS", "nps", [0, 1, 2, 3, 4, 5, 6, 7, 8, 8, 9, 9, 9, 9, 10, 10]],
+  ["CSAT", "csat", [1, 2, 3, 4, 4, 5, 5]],
+  ["CES", "ces", [1, 4, 6]],
+  ["Average", undefined, [1, 2, 5]],
+]) {
+  test(`the ${label} of a grid with equal rows is the node's score of one row`, async (t) => {
+    const id = `equal-${label}`;
+    await putCampaign(node.api, id, survey(rating("Speed", { score }), rating("Design", { score, same_page: true })));
+    await Promise.all(ratings.map((value, index) => people.answer(`${id}-${index}`, id, 2, { speed: value, design: value })));
+    const { body } = await node.api.call("GET", `/v1/campaigns/${id}/summary`);
+    const expected = `${body.groups[0].questions.speed.score}`.replace("-", "−");
+    await expectText(stat(await open(t, id), label), new RegExp(`^${label} ${expected}%? .* ${2 * ratings.length} ratings`));
+  });
+}
 
 test("a split by an answer names its choices, and links to their responses", async (t) => {
   const choices = ["web", "app"].map((id) => ({ id, text: `In the ${id}` }));

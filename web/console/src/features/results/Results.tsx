@@ -13,7 +13,7 @@ import { assignmentsOf, Downloads } from "./Downloads";
 import { EmptyResults } from "./EmptyResults";
 import { Funnel } from "./Funnel";
 import { readFilters } from "./filters/filter";
-import { requestCsv, useResponses, useSummary } from "./queries";
+import { requestCsv, useResponses, useSummary, withCountsOf } from "./queries";
 import { GridCard } from "./questions/GridCard";
 import { questionsOf, stopTitlesOf } from "./questions/model";
 import { QuestionCard } from "./questions/QuestionCard";
@@ -45,15 +45,17 @@ function ResponseResults(data: ResponseData): ReactNode {
   const hasTexts = questions.some(({ type }) => type === "text");
   const latest = useResponses(campaign, hasTexts ? selection : null).data?.lines ?? [];
   const buttons = buttonsOf(questions);
-  const total = useSummary(campaign, {}).data?.groups[0];
+  const unfiltered = useSummary(campaign, {}).data;
+  const total = unfiltered?.groups[0];
+  const counted = withCountsOf(campaign, unfiltered);
   const clicks = buttons && total && countClicks(buttons, total);
-  const removed = countRemoved(campaign, clicks);
+  const removed = countRemoved(counted, clicks);
   const hasRemoved = removed > 0;
-  const shown = isFiltered || hasRemoved ? null : campaign.totals.shown;
+  const shown = isFiltered || hasRemoved ? null : counted.totals.shown;
   const shared = { campaign, selection, questions };
   return (
     <>
-      <ResponseStats {...{ campaign, questions, filters, total, clicks }} group={summary.data?.groups[0]} />
+      <ResponseStats {...{ campaign, counted, questions, filters, total, clicks }} group={summary.data?.groups[0]} />
       {hasRemoved && (
         <Notice>
           At least {plural(removed, "response was", "responses were")} removed by deletion, retention or the erasure of
@@ -65,7 +67,7 @@ function ResponseResults(data: ResponseData): ReactNode {
       )}
       <div className="result-overview">
         <Trend {...shared} attributes={attributes} />
-        <Funnel {...{ campaign, questions, summary, isFiltered }} />
+        <Funnel campaign={counted} {...{ questions, summary, isFiltered }} />
       </div>
       <Comparison {...shared} />
       <Comments {...data} />

@@ -25,6 +25,8 @@ import {
 
 interface ResponseStatsProps {
   campaign: Campaign;
+  /** The campaign with the counts that belong to `total`. */
+  counted: Campaign;
   questions: ResultQuestion[];
   /** The responses that the filters select. It is missing while they load. */
   group: Group | undefined;
@@ -36,14 +38,14 @@ interface ResponseStatsProps {
 }
 
 export function ResponseStats(props: ResponseStatsProps): ReactNode {
-  const { campaign, questions, group, total, clicks, filters } = props;
+  const { counted, questions, group, total, clicks, filters } = props;
   const headline = headlineOf(questions);
   const buttons = buttonsOf(questions);
   const count = buttons ? clickMetric(buttons) : RESPONSES;
   const declines = buttons && <p className="user-text">{describeDeclines(buttons)}</p>;
   const rates = buttons
-    ? { "Click rate": clicks ? clickRate(campaign, clicks) : null, "Dismissal rate": dismissalRate(campaign) }
-    : { "Response rate": responseRate(campaign), "Completion rate": completionRate(campaign) };
+    ? { "Click rate": clicks ? clickRate(counted, clicks) : null, "Dismissal rate": dismissalRate(counted) }
+    : { "Response rate": responseRate(counted), "Completion rate": completionRate(counted) };
   return (
     <div className="stats">
       {headline && <ScoreStat {...props} headline={headline} />}

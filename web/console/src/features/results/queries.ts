@@ -10,7 +10,8 @@ import type { Selection } from "./filters/filter";
 import type { History } from "./questions/history";
 import { questionsOf } from "./questions/model";
 
-export type Summary = Schemas["SummaryAnswer"];
+/** `totals` are the campaign's totals when the summary was requested. */
+export type Summary = Schemas["SummaryAnswer"] & Pick<Campaign, "totals">;
 export type ResponseLine = Schemas["ResponseLine"];
 type Scan<T> = { value: T; version: string; durationMs: number };
 
@@ -57,7 +58,7 @@ export function useSummary(
   async function load(signal: AbortSignal, sent = query ?? {}): Promise<Summary> {
     const params = { path: { id: campaign.id }, query: sent };
     try {
-      return await bodyOf(api.GET("/v1/campaigns/{id}/summary", { params, signal }));
+      return { ...(await bodyOf(api.GET("/v1/campaigns/{id}/summary", { params, signal }))), totals: campaign.totals };
     } catch (error) {
       // A node of 0.5.0 rejects `top`.
       if (sent.top && error instanceof ApiError && error.problem.field === "top")
@@ -66,6 +67,16 @@ export function useSummary(
     }
   }
   return useScan(campaign, query && ["summary", query], load);
+}
+
+/**
+ * Returns the campaign with the counts that belong to its unfiltered summary. The campaign reloads more often than the
+ * summary, so its own counts would contradict the responses beside them. Do not pass the result to a query.
+ */
+export function withCountsOf(campaign: Campaign, summary: Summary | undefined): Campaign {
+  if (!summary) return campaign;
+  const responses = campaign.responses == null ? null : (summary.groups[0]?.responses ?? 0);
+  return { ...campaign, totals: summary.totals, responses };
 }
 
 /** Returns the time before which retention has deleted responses: 0 if it has not, and undefined while this loads. */

@@ -50,7 +50,8 @@ function pooledScore(ratings: Rating[], score: Rating["score"], group: Group | u
   const answers = sum(counts.map(([, count]) => count));
   const points = sum(counts.map(([rating, count]) => pointsOf(Number(rating), score) * count));
   const precision = score === "nps" || score === "csat" ? 10 : 100;
-  return answers > 0 ? Math.round((precision * points) / answers) / precision : null;
+  // The node rounds halves away from zero.
+  return answers > 0 ? (Math.sign(points) * Math.round(Math.abs(points / answers) * precision)) / precision : null;
 }
 
 /** The score that stands for a survey. */
