@@ -232,6 +232,20 @@ test("downloads keep words and decimal commas after an edit", async (t) => {
   assert.doesNotMatch(text, /item_/);
 });
 
+// The console finds the number columns by their headings, so it must know each suffix that the node adds.
+test("decimal commas find the node's headings for repeated, removed and reserved titles", async (t) => {
+  const { node, people, open } = await setUp(t);
+  const number = (id, title = "Hours") => ({ id, type: "text", input: "number", title });
+  const kept = [number("a"), number("b"), number("c", "language")];
+  await putCampaign(node.api, "titles", survey(...kept, number("d"), number("e")), { engagement: { steps: 3 } });
+  await people.answer("ann", "titles", 3, { a: "1.5", b: "2.5", c: "3.5", d: "4.5", e: "5.5" });
+  await putCampaign(node.api, "titles", survey(...kept), { engagement: { steps: 3 } });
+  const page = await open("/titles/responses", { locale: "de-DE" });
+  await expectText(region(page, "Responses"), /\(removed\).* ann /);
+  const { text } = await download(page, () => chooseDownload(page, "Download spreadsheet"));
+  assert.equal(text.match(/"\d,5"/g)?.length, 5, text);
+});
+
 test("a goal with conversions gets no warning after a restart", async (t) => {
   const { node, people, open } = await setUp(t, { goal: { event: "upgrade" } });
   await people.answer("ann", "nps", 2, ANSWERS);
