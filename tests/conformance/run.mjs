@@ -137,7 +137,8 @@ const isSameData = (one, other) => JSON.stringify(Object.entries(one ?? {}).sort
 
 /** `startServer` is for scenarios that cannot share the node. */
 function scenario(name, run, startServer) {
-  test(name, { skip: !name.includes(process.env.SCENARIO ?? "") }, async (context) => {
+  const skip = !name.includes(process.env.SCENARIO ?? "") && "the name does not contain SCENARIO";
+  test(name, { skip }, async (context) => {
     const server = startServer ? await startServer() : sharedNode;
     const device = await startDevice(command, server.url ?? server.urls[0]);
     try {
