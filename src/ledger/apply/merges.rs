@@ -1,7 +1,6 @@
 //! Applies a merge step, and indexes the merged IDs that have responses.
 
 use super::cleanup;
-use crate::ledger::features::moves::take_moves_to;
 use crate::ledger::features::targeting;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::merge::{self, MergeStep, Stage};
@@ -64,22 +63,5 @@ impl Ledger {
         let result = step(self);
         self.index_merge_target(id, kept(self));
         result
-    }
-
-    /// Returns this shard's users into whom an ID with stored responses was merged.
-    pub(crate) fn merge_targets(&self, id: &UserId) -> Vec<UserId> {
-        let entries = self.merge_targets.range((id.clone(), None)..).take_while(|(from, _)| from == id && !mutant!(MergeTargetNotFound));
-        entries.filter_map(|(_, target)| target.clone()).collect()
-    }
-
-    /// Returns the keys that a response may have had before, as far as the user `id` has recorded them.
-    pub(crate) fn former_keys(&self, id: &UserId, key: &ResponseKey) -> Vec<ResponseKey> {
-        let Some(user) = self.known(id) else { return Vec::new() };
-        let mut moves = user.participations.get(key.campaign).moves;
-        // A merge under earlier rules has no `Move`, but nearly always keeps the window.
-        let merged = user.merges().map(|merge| (merge.from.clone(), key.window));
-        let mut former = Vec::from_iter(merged.filter(|location| moves.iter().all(|step| step.from != *location)));
-        former.extend(take_moves_to(&mut moves, &(key.user.clone(), key.window)));
-        former.into_iter().map(|(user, window)| ResponseKey { campaign: key.campaign, user, window }).collect()
     }
 }

@@ -1,15 +1,11 @@
-//! The shard's side of the response store: its changes, its first import and whether it is full.
+//! The shard's side of the response store: its changes and its first import.
 
-use crate::ledger::campaign::registry::CatalogScope;
 use crate::ledger::features::recording;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::UserId;
 use crate::ledger::responses::import::Import;
-use crate::ledger::responses::{Cause, PendingDuplicate, ResponseChange};
+use crate::ledger::responses::{Cause, ResponseChange};
 use crate::ledger::user::{Delivery, User};
-
-/// Maximum number of pending duplicates that one read returns.
-const PENDING_PER_READ: usize = 256;
 
 impl Ledger {
     /// Queues a change to stored responses, unless the store has never held anything.
@@ -41,45 +37,5 @@ impl Ledger {
                 }
             });
         }
-    }
-
-    /// Returns whether answers exist only in an outcome log that is about to evict them. The shard should then upgrade
-    /// its rules without waiting.
-    #[must_use]
-    pub fn may_evict_answers(&self) -> bool {
-        let is_filling = self.outcomes.is_half_full(&self.settings);
-        !self.settings.version.stores_responses()
-            && is_filling
-            && self.campaigns.collecting(CatalogScope::All).any(|(_, collects)| collects)
-    }
-
-    /// Returns the number of [`ResponseChange`]s that this ledger has emitted.
-    #[must_use]
-    pub fn response_sequence(&self) -> u64 {
-        self.response_sequence
-    }
-
-    /// Returns whether the response store was reported as full.
-    #[must_use]
-    pub fn is_response_store_full(&self) -> bool {
-        self.campaigns.collection.is_full
-    }
-
-    /// Returns whether the response store was reported as too full for visitors.
-    #[must_use]
-    pub fn blocks_visitor_responses(&self) -> bool {
-        self.campaigns.collection.blocks_visitors
-    }
-
-    /// Returns the number of each stored campaign, and whether it collects responses.
-    #[must_use]
-    pub fn collecting_campaigns(&self, scope: CatalogScope) -> Vec<(u64, bool)> {
-        self.campaigns.collecting(scope).collect()
-    }
-
-    /// Returns some of the responses of merged IDs that have yet to be marked as duplicates.
-    #[must_use]
-    pub fn pending_duplicates(&self) -> Vec<PendingDuplicate> {
-        self.campaigns.collection.pending_duplicates.iter().take(PENDING_PER_READ).cloned().collect()
     }
 }

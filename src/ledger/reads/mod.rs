@@ -1,15 +1,17 @@
 //! Queries, which change nothing and are not replicated.
 //!
-//! `inspect` and `views` report the state of the shard and its users. [`query`] routes the reads about campaigns and
-//! audiences to the files after it.
+//! `inspect`, `views` and `responses` report the state of the shard, its users and its response store. [`query`] routes
+//! the reads about campaigns and audiences to the files after it.
 
 mod inspect;
 mod views;
+mod responses;
 mod quiet;
 pub mod past;
 pub mod export;
 pub mod search;
 pub mod query;
+mod history;
 pub mod catalog;
 pub mod explain;
 pub mod link;

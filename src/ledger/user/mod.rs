@@ -7,7 +7,8 @@
 //! - `candidates`, `device_filter`: which device gets an offer.
 //! - `groups`, `defer`: deliveries that wait for their turn or their page.
 //! - `dismiss`, `answers`, `aliases`: snoozes, stale and late data, and keys that a merge has replaced.
-//! - `revise`, `withdraw`: a publisher changes, ends or resets a delivery, or signs out or erases the user.
+//! - `revise`, `withdraw`: a publisher changes, ends or resets a delivery.
+//! - `revoke`: a publisher signs out or erases the user.
 //! - `due`, `limits`: expiry, and a full replay buffer.
 
 pub(crate) mod state;
@@ -29,6 +30,7 @@ pub(super) mod answers;
 pub(super) mod aliases;
 mod revise;
 mod withdraw;
+mod revoke;
 mod due;
 mod limits;
 

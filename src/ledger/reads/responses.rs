@@ -1,0 +1,69 @@
+//! Reads of the shard's side of the response store: its progress, its limits, and the responses of merged IDs.
+
+use crate::ledger::campaign::registry::CatalogScope;
+use crate::ledger::features::moves::take_moves_to;
+use crate::ledger::ledger::Ledger;
+use crate::ledger::model::UserId;
+use crate::ledger::responses::{PendingDuplicate, ResponseKey};
+
+/// Maximum number of pending duplicates that one read returns.
+const PENDING_PER_READ: usize = 256;
+
+impl Ledger {
+    /// Returns whether answers exist only in an outcome log that is about to evict them. The shard should then upgrade
+    /// its rules without waiting.
+    #[must_use]
+    pub fn may_evict_answers(&self) -> bool {
+        let is_filling = self.outcomes.is_half_full(&self.settings);
+        !self.settings.version.stores_responses()
+            && is_filling
+            && self.campaigns.collecting(CatalogScope::All).any(|(_, collects)| collects)
+    }
+
+    /// Returns the number of [`ResponseChange`]s that this ledger has emitted.
+    #[must_use]
+    pub fn response_sequence(&self) -> u64 {
+        self.response_sequence
+    }
+
+    /// Returns whether the response store was reported as full.
+    #[must_use]
+    pub fn is_response_store_full(&self) -> bool {
+        self.campaigns.collection.is_full
+    }
+
+    /// Returns whether the response store was reported as too full for visitors.
+    #[must_use]
+    pub fn blocks_visitor_responses(&self) -> bool {
+        self.campaigns.collection.blocks_visitors
+    }
+
+    /// Returns the number of each stored campaign, and whether it collects responses.
+    #[must_use]
+    pub fn collecting_campaigns(&self, scope: CatalogScope) -> Vec<(u64, bool)> {
+        self.campaigns.collecting(scope).collect()
+    }
+
+    /// Returns some of the responses of merged IDs that have yet to be marked as duplicates.
+    #[must_use]
+    pub fn pending_duplicates(&self) -> Vec<PendingDuplicate> {
+        self.campaigns.collection.pending_duplicates.iter().take(PENDING_PER_READ).cloned().collect()
+    }
+
+    /// Returns this shard's users into whom an ID with stored responses was merged.
+    pub(crate) fn merge_targets(&self, id: &UserId) -> Vec<UserId> {
+        let entries = self.merge_targets.range((id.clone(), None)..).take_while(|(from, _)| from == id && !mutant!(MergeTargetNotFound));
+        entries.filter_map(|(_, target)| target.clone()).collect()
+    }
+
+    /// Returns the keys that a response may have had before, as far as the user `id` has recorded them.
+    pub(crate) fn former_keys(&self, id: &UserId, key: &ResponseKey) -> Vec<ResponseKey> {
+        let Some(user) = self.known(id) else { return Vec::new() };
+        let mut moves = user.participations.get(key.campaign).moves;
+        // A merge under earlier rules has no `Move`, but nearly always keeps the window.
+        let merged = user.merges().map(|merge| (merge.from.clone(), key.window));
+        let mut former = Vec::from_iter(merged.filter(|location| moves.iter().all(|step| step.from != *location)));
+        former.extend(take_moves_to(&mut moves, &(key.user.clone(), key.window)));
+        former.into_iter().map(|(user, window)| ResponseKey { campaign: key.campaign, user, window }).collect()
+    }
+}
