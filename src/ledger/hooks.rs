@@ -52,21 +52,26 @@ pub(super) fn may_hold(user: &User, context: &Context<'_>, delivery: &Delivery) 
         && !is_ineligible_for(user, context, delivery)
 }
 
-/// Runs just before an offer. Returns `true` if `make_offers` must run another pass, because the offer can make the
-/// user eligible for a follow-up.
-pub(super) fn on_offer(user: &mut User, context: &mut Context<'_>, index: usize) -> bool {
+/// What a hook asks of `make_offers`.
+pub(super) struct AfterOffer {
+    /// An offer can make the user eligible for a follow-up.
+    pub(super) needs_another_pass: bool,
+}
+
+/// Runs just before an offer.
+pub(super) fn on_offer(user: &mut User, context: &mut Context<'_>, index: usize) -> AfterOffer {
     experiments::switch_to_winner(user, context, index);
     let delivery = user.buffer.get(index);
     if delivery.state != State::Queued || !delivery.is_of_campaign() {
-        return false;
+        return AfterOffer { needs_another_pass: false };
     }
     context.campaigns.count(&delivery.content, |totals| totals.moved(State::Queued, State::Offered));
-    follow_up::reevaluate(user, context.campaigns, &delivery.id())
+    AfterOffer { needs_another_pass: follow_up::reevaluate(user, context.campaigns, &delivery.id()) }
 }
 
 /// Like [`on_offer`], for a delivery that expires instead.
-pub(super) fn on_max_offers(user: &mut User, context: &Context<'_>, index: usize) -> bool {
-    follow_up::reevaluate(user, context.campaigns, &user.buffer.get(index).id())
+pub(super) fn on_max_offers(user: &mut User, context: &Context<'_>, index: usize) -> AfterOffer {
+    AfterOffer { needs_another_pass: follow_up::reevaluate(user, context.campaigns, &user.buffer.get(index).id()) }
 }
 
 pub(super) fn personalize_offer(user: &User, context: &Context<'_>, delivery: &Delivery, offer: &mut Offer) {

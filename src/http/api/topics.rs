@@ -13,7 +13,7 @@ use crate::http::state::{Api, CallError};
 use crate::interfaces::ReadError;
 use crate::ledger::responses::topics::Topic;
 use crate::ledger::storage::notes::NoteReply;
-use crate::protocol::api::topics;
+use crate::protocol::api::topics::{self, KEYWORDS_MAX, TEXT_MAX_BYTES};
 use crate::protocol::code::Code;
 use crate::services::notes;
 
@@ -46,8 +46,9 @@ struct TopicBody {
 }
 
 fn keywords_schema() -> ArrayBuilder {
-    let keyword = ObjectBuilder::new().schema_type(Type::String).min_length(Some(1)).max_length(Some(64));
-    ArrayBuilder::new().items(keyword).min_items(Some(1)).max_items(Some(30)).description(Some("Each has 1 to 64 bytes."))
+    let keyword = ObjectBuilder::new().schema_type(Type::String).min_length(Some(1)).max_length(Some(TEXT_MAX_BYTES));
+    let description = format!("Each has 1 to {TEXT_MAX_BYTES} bytes.");
+    ArrayBuilder::new().items(keyword).min_items(Some(1)).max_items(Some(KEYWORDS_MAX)).description(Some(description))
 }
 
 /// Get the team's topics

@@ -46,6 +46,7 @@ impl Ledger {
             _ => return Some(redirected),
         };
         // The token counts as issued just before the merge, so that exactly the user's later sign-outs revoke it.
+        // If that user is later merged into another, the other user's sign-outs do not.
         by.issued_at = (merged.at.0 / 1_000).saturating_sub(1).max(1);
         let is_own = match &merged.visitor_keys {
             Some(keys) => keys.contains(&key),

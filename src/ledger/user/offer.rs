@@ -36,12 +36,12 @@ impl User {
             match self.find_candidate(&candidates, delivery, context).map(|found| &mut candidates[found]) {
                 Some(candidate) if !delivery.for_device(&candidate.device).has_reached_max_offers() => {
                     candidate.take_slot(delivery);
-                    needs_pass |= hooks::on_offer(self, context, index);
+                    needs_pass |= hooks::on_offer(self, context, index).needs_another_pass;
                     self.offer(context, index, candidate);
                 }
                 // The last permitted offer has left the screen, and no device has asked for another.
                 Some(_) if delivery.holders().is_empty() && !delivery.is_requested => {
-                    needs_pass |= hooks::on_max_offers(self, context, index);
+                    needs_pass |= hooks::on_max_offers(self, context, index).needs_another_pass;
                     self.settle(context, index, Ending::because(State::Expired, Reason::MaxOffers));
                 }
                 _ => index += 1,

@@ -14,7 +14,6 @@ use crate::ledger::model::time::Millis;
 use crate::protocol::code::Code;
 use crate::protocol::{duration, integers};
 
-const NOT_AN_OBJECT: &str = "the body must be a JSON object";
 /// Maximum number of characters of an unknown field's name that an error repeats.
 const NAME_SHOWN_MAX: usize = 64;
 
@@ -65,8 +64,8 @@ impl BodyError {
     #[must_use]
     pub fn under(mut self, path: &str) -> BodyError {
         match &mut self {
-            BodyError::Malformed(text) if text == NOT_AN_OBJECT => return BodyError::bad(path, "must be a JSON object"),
-            BodyError::Malformed(text) => return BodyError::bad(path, format!("must be a JSON object: {text}")),
+            // The enclosing body has been parsed, so the nested text is JSON.
+            BodyError::Malformed(_) => return BodyError::bad(path, "must be a JSON object"),
             BodyError::UnknownField { field, .. } | BodyError::BadField { field, .. } | BodyError::TooLarge { field, .. } => {
                 field.insert(0, '.');
                 field.insert_str(0, path);
@@ -92,7 +91,7 @@ impl<'a> Fields<'a> {
         let mut json = serde_json::Deserializer::from_slice(text);
         let object = ObjectSeed { known }.deserialize(&mut json).and_then(|object| json.end().map(|()| object));
         let object = object.map_err(|error| match error.classify() {
-            Category::Data => BodyError::Malformed(NOT_AN_OBJECT.to_owned()),
+            Category::Data => BodyError::Malformed("the body must be a JSON object".to_owned()),
             _ => BodyError::Malformed(format!("the body is not JSON: {error}")),
         })?;
         match object.rejected {

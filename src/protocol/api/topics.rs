@@ -7,9 +7,9 @@ use crate::ledger::responses::topics::Topic;
 use crate::ledger::targeting::condition::fold_case;
 
 const TOPICS_MAX: usize = 30;
-const KEYWORDS_MAX: usize = 30;
+pub(crate) const KEYWORDS_MAX: usize = 30;
 /// Maximum size of a name or keyword.
-const TEXT_MAX_BYTES: usize = 64;
+pub(crate) const TEXT_MAX_BYTES: usize = 64;
 
 /// Parses the body of a PUT.
 pub(crate) fn read(body: &[u8]) -> Result<Vec<Topic>, BodyError> {

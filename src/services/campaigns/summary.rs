@@ -106,16 +106,16 @@ impl Campaigns {
         Ok(Page { next: responses.last().filter(|_| has_more).map(PageCursor::from), responses })
     }
 
-    async fn tally(&self, spec: &SummarySpec, groups: &GroupFilter) -> Result<Tally, CampaignError> {
+    async fn tally(&self, spec: &SummarySpec, filter: &GroupFilter) -> Result<Tally, CampaignError> {
         let digest =
             |usage: StoreUsage| usage.campaigns.iter().find(|usage| usage.campaign == spec.campaign).map_or(0, |usage| usage.digest);
         let digests: Vec<u64> = self.upgraded_usage().await?.into_iter().map(digest).collect();
         let shards = (0..).map(ShardId).zip(digests);
         let mut tallies =
-            stream::iter(shards).map(|(shard, digest)| self.shard_tally(spec, groups, shard, digest)).buffer_unordered(SCANS_MAX);
+            stream::iter(shards).map(|(shard, digest)| self.shard_tally(spec, filter, shard, digest)).buffer_unordered(SCANS_MAX);
         let mut total = Tally::default();
         while let Some(tally) = tallies.try_next().await? {
-            groups.add_within_limits(&mut total, spec, &tally)?;
+            filter.add_within_limits(&mut total, spec, &tally)?;
         }
         Ok(total)
     }
@@ -123,11 +123,11 @@ impl Campaigns {
     async fn shard_tally(
         &self,
         spec: &SummarySpec,
-        groups: &GroupFilter,
+        filter: &GroupFilter,
         shard: ShardId,
         digest: u64,
     ) -> Result<Arc<Tally>, CampaignError> {
-        if let Some(cached) = self.tallies.get(spec, groups, shard, digest) {
+        if let Some(cached) = self.tallies.get(spec, filter, shard, digest) {
             return Ok(cached);
         }
         let (mut total, mut after, mut is_cacheable) = (Tally::default(), None, true);
@@ -152,8 +152,8 @@ impl Campaigns {
                 ResponseReply::NoStore => return Err(CallError::TooNew.into()),
                 _ => return Err(ReadError.into()),
             };
-            groups.trim(&mut tally);
-            groups.add_within_limits(&mut total, spec, &tally)?;
+            filter.trim(&mut tally);
+            filter.add_within_limits(&mut total, spec, &tally)?;
             is_cacheable &= now == digest;
             if next.is_none() {
                 break;
@@ -164,13 +164,13 @@ impl Campaigns {
         if is_cacheable {
             self.tallies.insert(CachedTally {
                 spec: spec.clone(),
-                groups: groups.clone(),
+                filter: filter.clone(),
                 shard,
                 digest,
                 bytes: ENTRY_BYTES
                     + spec.map.bytes()
                     + spec.filter.as_ref().map_or(0, |filter| filter.condition().text().len())
-                    + groups.bytes()
+                    + filter.bytes()
                     + tally.bytes(),
                 tally: Arc::clone(&tally),
             });
@@ -227,7 +227,7 @@ pub(super) struct TallyCache(Mutex<VecDeque<CachedTally>>);
 
 struct CachedTally {
     spec: SummarySpec,
-    groups: GroupFilter,
+    filter: GroupFilter,
     shard: ShardId,
     /// The digest of the responses that were counted.
     digest: u64,
@@ -236,17 +236,17 @@ struct CachedTally {
 }
 
 impl TallyCache {
-    fn get(&self, spec: &SummarySpec, groups: &GroupFilter, shard: ShardId, digest: u64) -> Option<Arc<Tally>> {
+    fn get(&self, spec: &SummarySpec, filter: &GroupFilter, shard: ShardId, digest: u64) -> Option<Arc<Tally>> {
         let entries = self.entries();
         entries
             .iter()
-            .find(|entry| (entry.shard, entry.digest) == (shard, digest) && entry.spec == *spec && entry.groups == *groups)
+            .find(|entry| (entry.shard, entry.digest) == (shard, digest) && entry.spec == *spec && entry.filter == *filter)
             .map(|entry| Arc::clone(&entry.tally))
     }
 
     fn insert(&self, new: CachedTally) {
         let mut entries = self.entries();
-        entries.retain(|entry| entry.shard != new.shard || entry.spec != new.spec || entry.groups != new.groups);
+        entries.retain(|entry| entry.shard != new.shard || entry.spec != new.spec || entry.filter != new.filter);
         entries.push_back(new);
         let mut bytes: usize = entries.iter().map(|entry| entry.bytes).sum();
         while bytes > CACHE_BYTES_MAX
