@@ -135,7 +135,11 @@ impl ClientQueue {
         if self.handle.as_ref().is_some_and(|socket| socket.is_left()) {
             return Millis(self.limits.lease_ms);
         }
-        Millis(now_ms.saturating_sub(self.opened_at_ms).saturating_sub(HELLO_GRACE_MS))
+        Millis(self.age_ms(now_ms).saturating_sub(HELLO_GRACE_MS))
+    }
+
+    pub(super) fn age_ms(&self, now_ms: u64) -> u64 {
+        now_ms.saturating_sub(self.opened_at_ms)
     }
 
     /// Records activity from the client.
@@ -200,7 +204,7 @@ impl ClientQueue {
             End::Open => {}
         }
         if !self.has_hello() {
-            let is_late = now_ms.saturating_sub(self.opened_at_ms) >= self.limits.hello_timeout_ms;
+            let is_late = self.age_ms(now_ms) >= self.limits.hello_timeout_ms;
             return is_late.then_some(Due::HelloTimeout);
         }
         if self.expires_at_ms.load(Relaxed) <= wall_ms {

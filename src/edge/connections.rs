@@ -36,6 +36,9 @@ const SWEEP_INTERVAL_PER_CONNECTION: Duration = Duration::from_micros(100);
 const DRAIN_POLL: Duration = Duration::from_millis(20);
 /// Gap between two closes when there are few connections. Other nodes easily absorb reconnects at this rate.
 const DRAIN_CLOSE_INTERVAL: Duration = Duration::from_millis(4);
+/// A younger WebSocket keeps its slot, because its hello may be in flight. Otherwise, a burst of arrivals at the limit
+/// would replace each other.
+const REPLACEABLE_AFTER_MS: u64 = 1_000;
 
 /// Why a new connection is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -169,7 +172,7 @@ impl Connections {
         })
     }
 
-    /// Registers a new connection. At the limit, it replaces the oldest WebSocket that has sent no hello.
+    /// Registers a new connection. At the limit, it replaces the oldest WebSocket that is late with its hello.
     ///
     /// # Errors
     /// [`AdmissionError`].
@@ -203,8 +206,14 @@ impl Connections {
 
     /// Returns whether a slot becomes free. There is no closing handshake, which a silent client would only prolong.
     fn cut_oldest_without_hello(&self) -> bool {
-        let Some(id) = self.arrivals().pop_front() else { return false };
-        let queue = self.queues.get(&id).map(|queue| Arc::clone(&queue));
+        let mut arrivals = self.arrivals();
+        let Some(id) = arrivals.front() else { return false };
+        let queue = self.queues.get(id).map(|queue| Arc::clone(&queue));
+        if queue.as_ref().is_some_and(|queue| queue.age_ms(clock::monotonic_ms()) < REPLACEABLE_AFTER_MS) {
+            return false;
+        }
+        arrivals.pop_front();
+        drop(arrivals);
         if let Some(queue) = queue {
             queue.cut();
             counter!(names::LIMITED_TOTAL, "limit" => "connections_without_hello").increment(1);
@@ -326,9 +335,11 @@ pub use self::AdmissionError as NoRoom;
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::util::clock::testing::SimulatedClocks;
 
-    #[test]
-    fn oldest_socket_without_a_hello_makes_room() {
+    #[tokio::test(start_paused = true)]
+    async fn oldest_socket_without_a_hello_makes_room() {
+        let _clocks = SimulatedClocks::start();
         let connections = Connections::new(EdgeId(1), Arc::new(Limits { connections_max: 4, ..Limits::default() }));
         let open = |kind| connections.open(kind, None).unwrap();
         let is_cut = |open: &OpenConnection| {
@@ -336,10 +347,14 @@ mod tests {
         };
         let earlier = [Kind::Stream, Kind::WebSocket, Kind::WebSocket, Kind::WebSocket].map(open);
         earlier[1].queue.greeted();
+        tokio::time::advance(Duration::from_millis(REPLACEABLE_AFTER_MS - 1)).await;
+        assert_eq!(connections.open(Kind::WebSocket, None).err(), Some(AdmissionError::Full), "their hellos may be in flight");
+        tokio::time::advance(Duration::from_millis(1)).await;
         let newest = open(Kind::WebSocket);
         assert_eq!(earlier.each_ref().map(is_cut), [false, false, true, false]);
         earlier[3].queue.greeted();
         newest.queue.greeted();
+        tokio::time::advance(Duration::from_millis(REPLACEABLE_AFTER_MS)).await;
         assert_eq!(connections.open(Kind::WebSocket, None).err(), Some(AdmissionError::Full));
     }
 

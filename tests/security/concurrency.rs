@@ -33,7 +33,9 @@ async fn connection_over_the_node_limit_is_rejected() {
     let node = dedicated(&[("limits.connections", "2"), ("limits.hello_timeout", "5m")]);
     let _silent = Device::open(&node).await;
     let first = Hello::new(&fresh("user"), "d1").connect(&node).await;
-    let _second = Hello::new(&fresh("user"), "d1").connect(&node).await;
+    let mut second = wait::until("the silent socket is replaced", || async { Device::open_with(&node, &[]).await.ok() }).await;
+    second.send(Hello::new(&fresh("user"), "d1").message()).await;
+    second.expect("welcome").await;
     expected.assert_upgrade_rejected(Device::open_with(&node, &[]).await);
     let hello = Hello::new(&fresh("user"), "d1");
     expected.assert_problem(&Api::with_key(&node, None).post("/v1/stream", hello.message()).await);
