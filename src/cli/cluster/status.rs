@@ -144,7 +144,7 @@ fn formats_verdict(formats: &Value) -> String {
         return format!("not switched; a rollback to {release} is possible");
     }
     let pending = if formats["pending_shards"] == 0 { String::new() } else { format!(", except for {}", shards("pending_shards")) };
-    format!("switched{pending}; a rollback to {release} is possible, but no further")
+    format!("switched{pending}; releases before {release} cannot read the data")
 }
 
 /// Reports whether the cluster survives the loss of any one zone. Empty if no node has a zone.
@@ -345,7 +345,7 @@ mod tests {
     #[test]
     fn formats_verdict_counts_pending_and_unknown_shards() {
         let partial = json!({"switched": true, "oldest_release": "0.5.0", "pending_shards": 3});
-        assert_eq!(formats_verdict(&partial), "switched, except for 3 shards; a rollback to 0.5.0 is possible, but no further");
+        assert_eq!(formats_verdict(&partial), "switched, except for 3 shards; releases before 0.5.0 cannot read the data");
         assert_eq!(formats_verdict(&json!({"unknown_shards": 1})), "unknown for 1 shard, so a rollback may not be possible");
     }
 

@@ -50,5 +50,5 @@ fn status_reports_that_a_new_cluster_has_switched() {
     assert_eq!(json["formats"]["switched"], true, "{json}");
     let release = json["formats"]["oldest_release"].as_str().expect("a release");
     let text = status(&[]).stderr;
-    assert!(text.contains(&format!("formats: switched; a rollback to {release} is possible, but no further")), "{text}");
+    assert!(text.contains(&format!("formats: switched; releases before {release} cannot read the data")), "{text}");
 }
