@@ -44,7 +44,9 @@ impl Terminal {
         let mut bash = command.spawn().expect("bash can be started");
         let output = BufReader::new(bash.stdout.take().expect("stdout is piped"));
         let (sender, lines) = channel();
-        std::thread::spawn(move || output.lines().map_while(Result::ok).try_for_each(|line| sender.send(line.replace(&hidden, ""))));
+        // The pages show the output of an optimised build.
+        let mut output = output.lines().map_while(Result::ok).filter(|line| !line.starts_with("this build is not optimised"));
+        std::thread::spawn(move || output.try_for_each(|line| sender.send(line.replace(&hidden, ""))));
         let mut terminal = Terminal { bash, lines, transcript: Vec::new(), state: State::Prompt, is_skipping: false };
         terminal.write("exec 2>&1");
         terminal

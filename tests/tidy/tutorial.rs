@@ -136,3 +136,14 @@ fn parser_reads_only_marked_console_blocks() {
     let expected = [one(Line::Command("a \\\n  b".to_owned())), one(Line::Output("out".to_owned())), ("2".to_owned(), Line::Interrupt)];
     assert_eq!(read(text), expected);
 }
+
+/// `connect --ack` completes every campaign of its user, so the tutorial's app would show nothing afterwards.
+#[test]
+fn first_examples_leave_the_tutorials_user_alone() {
+    let read = |path: &str| std::fs::read_to_string(root().join(path)).expect("the file exists");
+    let tutorial = read("docs/guides/tutorial.md");
+    let user = tutorial.split("signToken(\"").nth(1).and_then(|rest| rest.split('"').next()).expect("the tutorial's app has a user");
+    for path in ["README.md", "src/cli/server/startup_message.rs"] {
+        assert!(!read(path).contains(&format!("connect --user {user} ")), "{path} connects as {user}");
+    }
+}

@@ -8,10 +8,9 @@ use crate::config::{Config, Role, secrets};
 /// Warns that a new cluster was created. After data loss, publishers and clients cannot tell it from the old cluster.
 pub(in crate::cli) const NEW_CLUSTER: &str = "new cluster: this node had no data and created a single-node cluster; if it belongs to an existing cluster, stop it and run `engage join …` with an empty data_dir or once with --set-aside";
 
-/// Returns a warning for builds of the `quick` profile, so that they are not deployed or benchmarked by accident. Debug
-/// builds get no warning.
+/// Returns a warning for an unoptimised build, so that it is not deployed or benchmarked by accident.
 pub(in crate::cli) fn not_optimised() -> Option<&'static str> {
-    (env!("ENGAGE_OPT_LEVEL") == "0" && !cfg!(debug_assertions))
+    (env!("ENGAGE_OPT_LEVEL") == "0")
         .then_some("this build is not optimised: it is fully functional, but several times slower than `cargo build --release`")
 }
 
@@ -61,10 +60,11 @@ impl Greeting<'_> {
             self.secrets_file().display()
         );
         let (node, local) = self.options();
+        // `--ack` completes every campaign of its user, so this must not be the user of the tutorial's app.
         for command in [
-            format!("connect --user ann --device phone --ack{node}{local}"),
-            format!("publish --user ann --id hello --payload '{{\"title\":\"Hello, Ann\"}}'{node}{local}"),
-            format!("token --user ann{local}"),
+            format!("connect --user bob --device phone --ack{node}{local}"),
+            format!("publish --user bob --id hello --payload '{{\"title\":\"Hello, Bob\"}}'{node}{local}"),
+            format!("token --user bob{local}"),
         ] {
             text += &format!("\n  {} {command}", self.program);
         }
