@@ -109,7 +109,8 @@ for (const language of ["python", "js"]) {
     let node;
 
     function runWithNodes(code, urls, key = PUBLISH_KEY) {
-      return run({ language, code }, { variables: { ENGAGE_URLS: urls.join(","), ENGAGE_API_KEY: key } });
+      const nodes = urls.length > 1 ? { ENGAGE_URLS: urls.join(",") } : { ENGAGE_URL: urls[0] };
+      return run({ language, code }, { variables: { ...nodes, ENGAGE_API_KEY: key } });
     }
 
     function publish({ url, user = "ann", key }) {

@@ -8,8 +8,7 @@ use crate::source::{Source, files, line_of, nothing_in, root, top_files};
 fn documents() -> Vec<Source> {
     let mut documents = files("docs", ".md");
     documents.extend(top_files(".md"));
-    documents.push(Source::of("tests/README.md"));
-    documents.push(Source::of("src/tools/history/README.md"));
+    documents.extend(["benches/README.md", "tests/README.md", "tests/deploy/README.md", "src/tools/history/README.md"].map(Source::of));
     assert!(documents.iter().any(|source| source.path == "README.md"), "README.md was not found");
     documents
 }

@@ -1,6 +1,9 @@
 /**
  * Remembers the campaigns that this browser's visitors have settled. A merge replaces the visitor, so the server offers
  * those campaigns again. The history has no answers and no user or visitor IDs.
+ *
+ * A campaign that the history hides has no response, and holds neither its group nor the global cap. It uses one of
+ * the device's 256 slots for offers until it ends.
  */
 import type { Confirmed, Delivery } from "./types.ts";
 import type { VisitorStore } from "./visitor-store.ts";

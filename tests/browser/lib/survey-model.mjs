@@ -1,4 +1,4 @@
-// Random surveys, and a model of their form. The model follows docs/reference/views.md, and shares no code with the views.
+// Random surveys, and a model of their form. The model shares no code with the views.
 
 import { createHash } from "node:crypto";
 

@@ -230,8 +230,7 @@ async fn guide_keeps_a_sqlite_copy_equal_to_the_export() {
     const PRINT: &str = r#"
 rows = database.execute("SELECT response FROM responses ORDER BY user")
 print(json.dumps([json.loads(text) for text, in rows]))"#;
-    let guide = include_str!("../../../docs/guides/outcomes.md");
-    let (script, _) = guide.split_once("```python\n").and_then(|(_, rest)| rest.split_once("```")).expect("the guide has the script");
+    let script = include_str!("../../../docs/examples/sync.py");
     let (survey, api, folder) = (start_survey().await, Api::admin(common()), tempfile::tempdir().unwrap());
     let sync = async |after: &str| {
         let mut python = std::process::Command::new("python3");

@@ -1,5 +1,8 @@
 /**
  * Opens campaigns for the views' buttons, and for the page's elements that have `data-engage-request="<campaign>"`.
+ *
+ * A page load ends the wait for a request. If a tour opens its page without the app's router and its target is missing
+ * there, the user sees no toast.
  */
 import type { Engage } from "../types.ts";
 import type { Attempts, Report } from "./attempts.ts";

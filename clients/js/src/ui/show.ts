@@ -142,7 +142,7 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
     if (!isInProgress || Date.now() - item.missingAt >= DEFER_AFTER_MS) item.delivery.defer({ missing });
   };
 
-  /** Frees the global cap while a new view waits for its slot or for a visible page. */
+  /** Frees the global cap while a new view waits for its slot or a visible page, but not for a dialog or for typing. */
   const deferIfCapped = ({ delivery, panel, wasSeen }: Item): void => {
     if (wasSeen || !usesCap(delivery)) return;
     // A tour's panel opens before its card appears, and must not continue without a grant.

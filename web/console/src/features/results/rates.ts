@@ -45,6 +45,9 @@ export const clickRate = (campaign: Campaign, stored: Clicks): Rate | null =>
 /**
  * Returns a lower bound for the removed responses of a survey, or of a message with `stored` clicks. The node has no
  * such counter, but each delivery that finished a step had a response.
+ *
+ * Answers that arrived late or only on closing have no step, so removing one can lower the response rate. The same
+ * applies to unfinished responses to a survey that was launched with one question and has gained more.
  */
 export function countRemoved({ kind, responses, totals }: Campaign, stored?: Clicks): number {
   if (responses == null || (kind !== "survey" && !stored)) return 0;
