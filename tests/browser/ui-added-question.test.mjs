@@ -13,6 +13,7 @@ const RELEASES = {
   "0.3.0": "db8544f",
   "0.4.0": "7caf48e",
   "0.5.0": "5274d2f",
+  "0.6.0": "df277f4",
 };
 
 /** Launches or edits a survey with one text question per letter, and waits until these pages have it. */
@@ -70,16 +71,17 @@ for (const [version, release] of Object.entries(RELEASES)) {
       await live.reaches({ state: "completed", data: dataOf("abxy") });
     });
 
-    test(`a survey with one step ${release ? "starts again" : "resumes"} after a reload`, async () => {
+    const resumes = !release || version >= "0.6.0";
+    test(`a survey with one step ${resumes ? "resumes" : "starts again"} after a reload`, async () => {
       await ask("a");
       const page = await live.open({ release });
       await textbox(page, "a").waitFor();
       await ask("ax", page);
       await answer(page, "a");
       await sees(page, "x");
-      if (!release) await live.reaches({ state: "shown", step: 0, data: dataOf("a") });
+      if (resumes) await live.reaches({ state: "shown", step: 0, data: dataOf("a") });
       await page.reload();
-      await answer(page, release ? "ax" : "x");
+      await answer(page, resumes ? "x" : "ax");
       await live.reaches({ state: "completed", steps: 1, data: dataOf("ax") });
     });
 

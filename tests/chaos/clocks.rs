@@ -3,14 +3,8 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::support::faketime;
 use crate::support::host::Host;
-
-/// The library's path on Debian and other distributions.
-const LIBRARIES: [&str; 3] = [
-    "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1",
-    "/usr/lib/aarch64-linux-gnu/faketime/libfaketimeMT.so.1",
-    "/usr/lib64/faketime/libfaketimeMT.so.1",
-];
 
 /// The state of a wall clock.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -24,27 +18,21 @@ pub enum Clock {
 
 /// The nodes' clocks, each controlled by a file.
 pub struct Clocks {
-    library: &'static str,
     folder: PathBuf,
 }
 
 impl Clocks {
-    /// Finds the library, and uses `folder` for the control files. The error names what is missing.
-    pub fn prepare(folder: &Path) -> Result<Clocks, String> {
-        let library = LIBRARIES.into_iter().find(|path| Path::new(path).exists());
-        let library = library.ok_or_else(|| "libfaketime is missing (Debian: apt-get install faketime)".to_owned())?;
-        Ok(Clocks { library, folder: folder.to_owned() })
+    /// Uses `folder` for the control files.
+    pub fn new(folder: &Path) -> Clocks {
+        Clocks { folder: folder.to_owned() }
     }
 
     /// Makes a host use the clock with this number.
     pub fn on(&self, host: Host, number: usize) -> Host {
         self.set(number, Clock::Right);
         let file = self.file(number);
-        host.preload(self.library)
+        faketime::preload(host)
             .with("FAKETIME_TIMESTAMP_FILE", file.to_str().expect("a UTF-8 path"))
-            .with("FAKETIME_DONT_FAKE_MONOTONIC", "1")
-            // Shared memory would outlive a killed process.
-            .with("FAKETIME_DISABLE_SHM", "1")
             // The node sees a jump within a second.
             .with("FAKETIME_CACHE_DURATION", "1")
     }

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use crate::UNAVAILABLE;
 use crate::namespaces::{Namespaces, Sender};
-use crate::output::report_skip;
 use crate::support::formation::until_one_cluster;
 use crate::support::member::Member;
 use crate::support::node::Settings;
@@ -16,10 +16,7 @@ const WATCH_FOR: Duration = Duration::from_secs(4);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn shared_dns_name_forms_one_cluster_despite_a_partition() {
-    let namespaces = match Namespaces::prepare(3) {
-        Ok(namespaces) => namespaces,
-        Err(reason) => return report_skip("formation by DNS name", &reason),
-    };
+    let namespaces = Namespaces::prepare(3).expect(UNAVAILABLE);
     namespaces.add_dns_name(NAME);
     let settings = Settings::new().with("node.storage", "disk").with("cluster.secret", "the-secret-of-pods-0123456789-abcdefghijk");
     let mut members: Vec<Member> =

@@ -7,11 +7,12 @@ use engage::tools::history;
 use engage::tools::history::Verdict;
 use engage::tools::history::record::{Entry, Event};
 
+use crate::UNAVAILABLE;
 use crate::fault_kind::FaultKind;
 use crate::injector::Injector;
 use crate::load::js_clients::{DEVICE_PREFIX, InjectedBug, JsClientOptions, JsClients};
 use crate::load::{Behaviour, Load, Size};
-use crate::output::{print_uncaptured, report_skip};
+use crate::output::print_uncaptured;
 use crate::scenario::{Needs, Testbed};
 use crate::support::cluster::{Cluster, Plan};
 
@@ -25,9 +26,7 @@ const OFFERS_MIN: usize = 50;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn js_clients_keep_all_guarantees_through_kills_and_pauses() {
     let name = "smoke-js";
-    if let Err(reason) = JsClients::check_available() {
-        return report_skip(name, &reason);
-    }
+    JsClients::check_available().expect(UNAVAILABLE);
     let kinds = [FaultKind::Kill, FaultKind::Pause];
     let testbed = Testbed::build(Needs::of(&kinds)).expect("kills and pauses need no special setup");
     let mut cluster = Cluster::start(Plan::of(3)).await;
@@ -48,9 +47,7 @@ async fn js_clients_keep_all_guarantees_through_kills_and_pauses() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn checker_detects_a_client_that_loses_its_outbox() {
     let name = "planted-js";
-    if let Err(reason) = JsClients::check_available() {
-        return report_skip(name, &reason);
-    }
+    JsClients::check_available().expect(UNAVAILABLE);
     let cluster = Cluster::start(Plan::of(1).in_memory()).await;
     let load =
         Load::start(name, &cluster, LOAD_SIZE).with_js_clients(JsClientOptions { clients: JS_CLIENT_COUNT, bug: InjectedBug::LosesOutbox });

@@ -5,8 +5,8 @@ use std::time::Duration;
 use engage::util::clock;
 use serde_json::json;
 
+use crate::UNAVAILABLE;
 use crate::clocks::Clock;
-use crate::output::report_skip;
 use crate::scenario::{CLOCKS_OFF_S, Needs, Testbed};
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::device::Device;
@@ -22,10 +22,7 @@ const BETWEEN_READS: Duration = Duration::from_millis(50);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn lease_survives_a_forward_clock_jump() {
-    let testbed = match Testbed::build(Needs { clocks: true, ..Needs::default() }) {
-        Ok(testbed) => testbed,
-        Err(reason) => return report_skip("lease_survives_a_forward_clock_jump", &reason),
-    };
+    let testbed = Testbed::build(Needs { clocks: true, ..Needs::default() }).expect(UNAVAILABLE);
     let cluster = Cluster::start(Plan::of(1).on_hosts(testbed.hosts())).await;
     let (api, address, user) = (cluster.admin(), cluster.member(0).address(), fresh("user"));
     let mut laptop = Hello::new(&user, "laptop").connect_to(&address).await;

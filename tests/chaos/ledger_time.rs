@@ -2,8 +2,8 @@
 
 use serde_json::json;
 
+use crate::UNAVAILABLE;
 use crate::clocks::Clock;
-use crate::output::report_skip;
 use crate::scenario::{CLOCKS_OFF_S, Needs, Testbed};
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::{fresh, wait};
@@ -13,10 +13,7 @@ const OFF: usize = 1;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn ttl_survives_an_owner_clock_an_hour_ahead() {
-    let testbed = match Testbed::build(Needs { clocks: true, ..Needs::default() }) {
-        Ok(testbed) => testbed,
-        Err(reason) => return report_skip("ttl_survives_an_owner_clock_an_hour_ahead", &reason),
-    };
+    let testbed = Testbed::build(Needs { clocks: true, ..Needs::default() }).expect(UNAVAILABLE);
     let cluster = Cluster::start(Plan::of(3).without_election_timeouts().on_hosts(testbed.hosts())).await;
     cluster.until_balanced().await;
     let (api, name) = (cluster.admin(), cluster.member(OFF).name.clone());

@@ -2,8 +2,10 @@
 //! partitions, pauses, packet loss, wrong clocks, and slow or lost disks. Each scenario ends with all faults healed,
 //! all accepted deliveries settled and its history checked by [`engage::tools::history`].
 //!
-//! `cargo test` runs a short set and `tests/chaos/run` runs everything. A test that cannot run on this machine is
-//! skipped, and prints the reason to stderr even when output is captured.
+//! The long scenarios take minutes and need the machine to themselves, as benchmarks do. They are therefore built only
+//! with the `benchmarks` feature, and `tests/chaos/run` runs them.
+
+#![cfg_attr(not(feature = "benchmarks"), allow(dead_code, reason = "only the long scenarios use some of the faults"))]
 
 #[path = "../support/mod.rs"]
 #[allow(dead_code, reason = "each test binary uses only part of the harness")]
@@ -22,7 +24,9 @@ mod active_faults;
 mod injector;
 mod report;
 mod scenario;
+#[cfg(feature = "benchmarks")]
 mod links;
+#[cfg(feature = "benchmarks")]
 mod membership;
 
 mod damage;
@@ -31,4 +35,7 @@ mod formation;
 mod js_clients;
 mod leases;
 mod ledger_time;
+#[cfg(feature = "benchmarks")]
 mod full;
+
+const UNAVAILABLE: &str = "this machine cannot run the test; hint: see \"Requirements\" in tests/README.md";

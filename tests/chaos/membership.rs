@@ -6,10 +6,10 @@ use std::time::Duration;
 use engage::tools::history::record::Fault;
 use engage::util::clock;
 
+use crate::UNAVAILABLE;
 use crate::fault_kind::FaultKind;
 use crate::injector::Injector;
 use crate::load::Load;
-use crate::output::report_skip;
 use crate::report::Report;
 use crate::scenario::{HEAVY_LOAD, HOST_COUNT, Needs, Testbed};
 use crate::support::cluster::{CHANGE_DEADLINE, Cluster, Plan};
@@ -21,10 +21,7 @@ const FAULTS: [FaultKind; 6] = [FaultKind::Kill, FaultKind::Pause, FaultKind::Cu
 
 /// In each iteration, a fourth node joins and the oldest node is removed, starting with the bootstrap node.
 pub async fn run_during_faults(name: &'static str, span: Duration) {
-    let testbed = match Testbed::build(Needs::of(&FAULTS)) {
-        Ok(testbed) => testbed,
-        Err(reason) => return report_skip(name, &reason),
-    };
+    let testbed = Testbed::build(Needs::of(&FAULTS)).expect(UNAVAILABLE);
     let mut cluster = Cluster::start(Plan::of(3).with_default_election_timeouts().on_hosts(testbed.hosts())).await;
     let load = Load::start(name, &cluster, HEAVY_LOAD);
     load.until_warmed_up().await;

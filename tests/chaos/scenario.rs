@@ -1,16 +1,15 @@
-//! A scenario runs a cluster under load, injects faults and checks the history. It is skipped, with a message, if the
-//! machine lacks something that it needs.
+//! A scenario runs a cluster under load, injects faults and checks the history.
 
 use std::path::Path;
 use std::time::Duration;
 
+use crate::UNAVAILABLE;
 use crate::clocks::{Clock, Clocks};
 use crate::disks::{Disk, Disks};
 use crate::fault_kind::FaultKind;
 use crate::injector::Injector;
 use crate::load::{Behaviour, Load, Size};
 use crate::namespaces::Namespaces;
-use crate::output::report_skip;
 use crate::report::Report;
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::host::Host;
@@ -59,7 +58,7 @@ impl Testbed {
         let path: &Path = folder.path();
         Ok(Testbed {
             namespaces: needs.namespaces.then(|| Namespaces::prepare(HOST_COUNT)).transpose()?,
-            clocks: needs.clocks.then(|| Clocks::prepare(path)).transpose()?,
+            clocks: needs.clocks.then(|| Clocks::new(path)),
             disks: needs.disks.then(|| Disks::prepare(path)).transpose()?,
             _folder: folder,
         })
@@ -112,10 +111,7 @@ impl Testbed {
 
 /// Runs three nodes under load for `span`, and injects faults from `kinds`.
 pub async fn run_scenario(name: &'static str, kinds: &[FaultKind], size: Size, span: Duration) {
-    let testbed = match Testbed::build(Needs::of(kinds)) {
-        Ok(testbed) => testbed,
-        Err(reason) => return report_skip(name, &reason),
-    };
+    let testbed = Testbed::build(Needs::of(kinds)).expect(UNAVAILABLE);
     let hosts = testbed.hosts();
     testbed.set_clocks_apart();
     let mut cluster = Cluster::start(Plan::of(3).with_default_election_timeouts().on_hosts(hosts)).await;

@@ -1,12 +1,11 @@
-//! The short scenarios that `cargo test` runs: mixed faults, killing all nodes, and wrong clocks. `tests/chaos/run`
-//! runs the rest.
+//! The short scenarios: mixed faults, killing all nodes, and wrong clocks. `tests/chaos/run` runs the long ones.
 
 use std::time::Duration;
 
+use crate::UNAVAILABLE;
 use crate::fault_kind::FaultKind;
 use crate::load::Size;
 use crate::namespaces::Namespaces;
-use crate::output::{print_uncaptured, report_skip};
 use crate::scenario::run_scenario;
 
 /// Network and process faults.
@@ -14,10 +13,7 @@ const MIXED: [FaultKind; 6] = [FaultKind::Kill, FaultKind::Pause, FaultKind::Cut
 
 #[test]
 fn network_namespaces_are_available_or_reported_missing() {
-    match Namespaces::prepare(2) {
-        Ok(_) => print_uncaptured("network namespaces are available: partitions and packet loss are real"),
-        Err(reason) => report_skip("all tests that need network namespaces", &reason),
-    }
+    Namespaces::prepare(2).expect(UNAVAILABLE);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -6,6 +6,7 @@ pub mod cluster;
 pub mod formation;
 pub mod damage;
 pub mod device;
+pub mod faketime;
 pub mod hello;
 pub mod markers;
 pub mod member;

@@ -8,7 +8,6 @@ use std::sync::{Mutex, PoisonError};
 
 use tempfile::TempDir;
 
-use super::report_skip;
 use crate::support::cluster::Cluster;
 use crate::support::host::Host;
 use crate::support::member::Member;
@@ -26,8 +25,8 @@ pub fn current() -> PathBuf {
     std::fs::canonicalize(runner::binary()).expect("the binary of this build exists")
 }
 
-/// Returns the binary of a released commit. If there is none, reports that the calling test is skipped.
-pub fn released(commit: &str) -> Option<PathBuf> {
+/// Returns the binary of a released commit.
+pub fn released(commit: &str) -> PathBuf {
     // Tests run concurrently, and must not unpack or build into the same path at the same time.
     static PREPARING: Mutex<()> = Mutex::new(());
     let _guard = PREPARING.lock().unwrap_or_else(PoisonError::into_inner);
@@ -35,16 +34,13 @@ pub fn released(commit: &str) -> Option<PathBuf> {
     let name = format!("engage-{commit}");
     let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join(ARCHIVES).join(format!("{name}.xz"));
     match std::env::var(VARIABLE) {
-        Ok(value) if value == "build" => Some(build(commit)),
+        Ok(value) if value == "build" => build(commit),
         Ok(folder) => {
             let binary = std::fs::canonicalize(Path::new(&folder).join(&name));
-            Some(binary.unwrap_or_else(|error| panic!("{VARIABLE}: cannot find {name} in the folder {folder}: {error}")))
+            binary.unwrap_or_else(|error| panic!("{VARIABLE}: cannot find {name} in the folder {folder}: {error}"))
         }
-        Err(_) if archive.exists() => Some(unpack(&archive, &name)),
-        Err(_) => {
-            report_skip(&format!("{ARCHIVES}/{name}.xz does not exist; hint: set {VARIABLE}=build"));
-            None
-        }
+        Err(_) if archive.exists() => unpack(&archive, &name),
+        Err(_) => panic!("{ARCHIVES}/{name}.xz does not exist; hint: set {VARIABLE}=build, or see \"Requirements\" in tests/README.md"),
     }
 }
 

@@ -14,8 +14,8 @@ const NODES: usize = 3;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn drafts_are_saved_and_launched_while_an_older_node_owns_shard_0() {
-    for commit in ["3bbb3be", "db8544f", "7caf48e", "5274d2f"] {
-        let Some(released) = binary::released(commit) else { continue };
+    for commit in ["3bbb3be", "db8544f", "7caf48e", "5274d2f", "df277f4"] {
+        let released = binary::released(commit);
         let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();
         let mut cluster = Cluster::start(Plan::of(NODES).on_hosts(installations.iter().map(Installation::host).collect())).await;
         cluster.until_balanced().await;
@@ -36,7 +36,7 @@ async fn drafts_are_saved_and_launched_while_an_older_node_owns_shard_0() {
 
 #[tokio::test]
 async fn save_switches_every_shard_to_the_newest_rules() {
-    let Some(released) = binary::released("db8544f") else { return };
+    let released = binary::released("db8544f");
     let mut node = UpgradableNode::start(&released).await;
     node.restart_with(&binary::current()).await;
     let (api, address) = (node.member.admin(), node.member.address());

@@ -36,8 +36,13 @@ async fn cursors_of_5274d2f_survive_an_upgrade() {
     cursors_survive_an_upgrade("5274d2f").await;
 }
 
+#[tokio::test]
+async fn cursors_of_df277f4_survive_an_upgrade() {
+    cursors_survive_an_upgrade("df277f4").await;
+}
+
 async fn cursors_survive_an_upgrade(commit: &str) {
-    let Some(released) = binary::released(commit) else { return };
+    let released = binary::released(commit);
     let mut node = UpgradableNode::start(&released).await;
     let before_ann = node.newest_cursor().await;
     let ann = node.publish_to(["ann".to_owned()]).await;
@@ -56,7 +61,8 @@ async fn cursors_survive_an_upgrade(commit: &str) {
 /// f9d87e2 renumbers the empty shards of 1f145af, so cursors with both numberings exist.
 #[tokio::test]
 async fn cursors_survive_an_upgrade_through_both_releases() {
-    let (Some(first), Some(second)) = (binary::released("1f145af"), binary::released("f9d87e2")) else { return };
+    let first = binary::released("1f145af");
+    let second = binary::released("f9d87e2");
     let mut node = UpgradableNode::start(&first).await;
     let all_zero = node.newest_cursor().await;
     node.publish_to(["ann".to_owned()]).await;

@@ -25,7 +25,7 @@ async fn until_status(cluster: &Cluster, text: &str, switched: Value) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn status_reports_the_rollback_window() {
-    let Some(released) = binary::released("7caf48e") else { return };
+    let released = binary::released("7caf48e");
     let installations = [(); 3].map(|()| Installation::of(&released));
     let mut cluster = Cluster::start(Plan::of(3).on_hosts(installations.iter().map(Installation::host).collect())).await;
     until_status(&cluster, "formats: unknown; the node's version does not report them", Value::Null).await;

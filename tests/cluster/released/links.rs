@@ -32,7 +32,7 @@ async fn issue(api: &Api) -> Option<[Value; 2]> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn tokens_are_issued_only_after_the_upgrade() {
-    let Some(released) = binary::released("db8544f") else { return };
+    let released = binary::released("db8544f");
     // A node of this build with the same secret signs the tokens that the mixed cluster must not issue.
     let signer = Node::start(Settings::new().with("cluster.secret", SECRET).with("visitors.enabled", "true"));
     create_campaign(&Api::admin(&signer)).await;
@@ -80,7 +80,7 @@ async fn tokens_are_issued_only_after_the_upgrade() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn links_are_short_only_after_the_switch_and_older_ones_keep_working() {
-    let Some(released) = binary::released("7caf48e") else { return };
+    let released = binary::released("7caf48e");
     let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();
     let mut cluster = Cluster::start(Plan::of(NODES).on_hosts(installations.iter().map(Installation::host).collect())).await;
     let opens = async |cluster: &Cluster, index: usize, token: &Value| {

@@ -14,7 +14,7 @@ const NODES: usize = 3;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn new_client_fields_are_downgraded_for_an_older_node() {
-    let Some(released) = binary::released("3bbb3be") else { return };
+    let released = binary::released("3bbb3be");
     let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();
     installations[1..].iter().for_each(|installation| installation.replace(&binary::current()));
     let cluster = Cluster::start(Plan::of(NODES).on_hosts(installations.iter().map(Installation::host).collect())).await;

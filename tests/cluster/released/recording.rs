@@ -57,6 +57,11 @@ async fn requests_recorded_from_5274d2f_get_the_same_responses() {
 }
 
 #[tokio::test]
+async fn requests_recorded_from_df277f4_get_the_same_responses() {
+    replay("df277f4/recording/program.jsonl").await;
+}
+
+#[tokio::test]
 async fn rollover_recorded_from_3bbb3be_gets_the_same_messages() {
     replay("3bbb3be/recording/rollover.jsonl").await;
 }
@@ -74,6 +79,11 @@ async fn rollover_recorded_from_7caf48e_gets_the_same_messages() {
 #[tokio::test]
 async fn rollover_recorded_from_5274d2f_gets_the_same_messages() {
     replay("5274d2f/recording/rollover.jsonl").await;
+}
+
+#[tokio::test]
+async fn rollover_recorded_from_df277f4_gets_the_same_messages() {
+    replay("df277f4/recording/rollover.jsonl").await;
 }
 
 async fn replay(name: &str) {

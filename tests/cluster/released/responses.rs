@@ -9,7 +9,7 @@ use crate::support::wait;
 
 #[tokio::test]
 async fn answers_of_f9d87e2_become_responses() {
-    let Some(released) = binary::released("f9d87e2") else { return };
+    let released = binary::released("f9d87e2");
     let mut node = UpgradableNode::start(&released).await;
     let survey = Survey::start(node.member.address(), "nps").await;
     let first = survey.respond(&survey.user("ann"), 2, &json!({"nps": 3})).await;
@@ -41,7 +41,7 @@ async fn answers_of_f9d87e2_become_responses() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn responses_of_3bbb3be_keep_their_meaning_through_an_upgrade_and_a_failover() {
-    let Some(released) = binary::released("3bbb3be") else { return };
+    let released = binary::released("3bbb3be");
     let installations: Vec<Installation> = (0..3).map(|_| Installation::of(&released)).collect();
     let mut cluster = Cluster::start(Plan::of(3).on_hosts(installations.iter().map(Installation::host).collect())).await;
     cluster.until_healthy().await;

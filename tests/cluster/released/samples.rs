@@ -1,17 +1,18 @@
 //! This build opens data directories and backups from released versions, and returns the same results as they did.
+//!
+//! Deliveries expire, so each node runs with its clock set to a fixed time after its sample was written.
 
 use std::cell::RefCell;
 use std::future::ready;
 use std::path::PathBuf;
 use std::process::Command;
 
-use engage::util::clock;
 use jsonwebtoken::Algorithm;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use super::fixture_path;
 use super::matching::Placeholders;
-use super::{fixture_path, report_skip};
 use crate::support::api::{Api, engagements};
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::hello::Hello;
@@ -19,12 +20,15 @@ use crate::support::host::Host;
 use crate::support::member::Member;
 use crate::support::node::{Address, Settings};
 use crate::support::runner::run;
-use crate::support::{DEADLINE, token, wait};
+use crate::support::{DEADLINE, faketime, token, wait};
 
 /// The number of log lines printed when a test fails.
 const LOG_LINES: usize = 40;
 
-/// A sample is valid for a year, so its outcomes must be retained that long.
+/// A sample is valid for a year, and is opened this long before the end of that year.
+const VALID_FOR_S: u64 = 335 * 86_400;
+
+/// The outcomes of a sample must still be retained when it is opened.
 const OUTCOME_RETENTION: (&str, &str) = ("outcomes.keep", "366d");
 
 #[tokio::test]
@@ -102,6 +106,13 @@ async fn data_directories_of_5274d2f_open() {
     }
 }
 
+#[tokio::test]
+async fn data_directories_of_df277f4_open() {
+    for name in ["log-only", "log-and-snapshot", "states", "campaigns", "targeting", "experiments", "requests", "deletions", "topics"] {
+        Sample::of(&format!("df277f4/{name}")).assert_opens().await;
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cluster_of_1f145af_resumes() {
     resume_cluster(Sample::of("three-nodes")).await;
@@ -132,8 +143,13 @@ async fn cluster_of_5274d2f_resumes() {
     resume_cluster(Sample::of("5274d2f/three-nodes")).await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn cluster_of_df277f4_resumes() {
+    resume_cluster(Sample::of("df277f4/three-nodes")).await;
+}
+
 async fn resume_cluster(sample: Sample) {
-    let plan = sample.settings().fold(Plan::of(1), |plan, (key, value)| plan.with(key, value));
+    let plan = sample.settings().fold(Plan::of(1).on_hosts(vec![sample.host(); 3]), |plan, (key, value)| plan.with(key, value));
     // The first node's data is replaced with the sample below.
     let mut cluster = Cluster::start(plan).await;
     cluster.stop(0).await;
@@ -181,11 +197,18 @@ async fn backup_of_5274d2f_is_restored() {
     restore_backup(Sample::of("5274d2f/backup")).await;
 }
 
+#[tokio::test]
+async fn backup_of_df277f4_is_restored() {
+    restore_backup(Sample::of("df277f4/backup")).await;
+}
+
 async fn restore_backup(sample: Sample) {
-    let mut node = SampleNode::new(sample.settings().fold(Settings::new(), |settings, (key, value)| settings.with(key, value)));
+    let mut node = SampleNode::new(&sample, Settings::new());
     let (file, data_dir) = (sample.folder.join("backup.engage"), node.0.data_dir());
     let shards = text(&sample.expected["settings"], "cluster.shards");
-    let environment = [("ENGAGE_CLUSTER__SHARDS", shards), ("ENGAGE_NODE__DATA_DIR", data_dir.to_str().expect("a UTF-8 path"))];
+    let clock = sample.host().environment;
+    let mut environment = vec![("ENGAGE_CLUSTER__SHARDS", shards), ("ENGAGE_NODE__DATA_DIR", data_dir.to_str().expect("a UTF-8 path"))];
+    environment.extend(clock.iter().map(|(name, value)| (name.as_str(), value.as_str())));
     run(&["restore", file.to_str().expect("a UTF-8 path")], &environment).succeeds();
     node.start().await;
     sample.assert_content_at(&node.0.address()).await;
@@ -210,6 +233,16 @@ impl Sample {
         settings.iter().map(|(key, value)| (key.as_str(), value.as_str().expect("a setting is a string"))).chain([OUTCOME_RETENTION])
     }
 
+    /// Returns the Unix time at which the sample is opened.
+    fn opened_at_s(&self) -> u64 {
+        self.expected["stands_until"].as_u64().expect("a sample has an end") / 1000 - VALID_FOR_S
+    }
+
+    /// Returns a host whose clock starts at [`Sample::opened_at_s`].
+    fn host(&self) -> Host {
+        faketime::preload(Host::on_loopback()).with("FAKETIME_FMT", "%s").with("FAKETIME", &format!("@{}", self.opened_at_s()))
+    }
+
     /// Unpacks one node's data directory.
     fn unpack(&self, node: &str) -> TempDir {
         let folder = tempfile::tempdir().expect("a temporary directory");
@@ -222,7 +255,7 @@ impl Sample {
     /// Starts a node with the sample's data and stored secrets, and checks its content.
     async fn assert_opens(&self) {
         let bare = Settings::new().without("auth.jwt_secret").without("auth.api_keys").without("cluster.shards");
-        let mut node = SampleNode::new(self.settings().fold(bare, |settings, (key, value)| settings.with(key, value)));
+        let mut node = SampleNode::new(self, bare);
         node.0.replace_disk(self.unpack("n1").path());
         node.start().await;
         self.assert_content_at(&node.0.address()).await;
@@ -231,27 +264,19 @@ impl Sample {
     /// Asserts that the API and devices see all of the sample's content.
     async fn assert_content_at(&self, address: &Address) {
         let api = Api::at(address, Some(text(&self.expected, "admin_key")));
-        let is_current = self.expected["stands_until"].as_u64().is_some_and(|until| clock::wall_ms() < until);
-        if !is_current {
-            report_skip(&format!("{} is outdated, so only its expiry is checked; hint: regenerate it", self.folder.display()));
-        }
         for user in list(&self.expected, "users") {
             until_leases_end(&api, text(user, "user")).await;
         }
-        for (path, lines) in self.expected["reads"].as_object().filter(|_| is_current).into_iter().flatten() {
+        for (path, lines) in self.expected["reads"].as_object().into_iter().flatten() {
             assert_eq!(Placeholders::default().difference(&json!(api.get(path).await.lines()), lines), None, "{path}");
         }
         for user in list(&self.expected, "users") {
-            if is_current {
-                assert_user_unchanged(&api, user).await;
-                self.assert_open_offers(address, user).await;
-            } else {
-                assert_expired(&api, user).await;
-            }
+            assert_user_unchanged(&api, user).await;
+            self.assert_open_offers(address, user).await;
         }
         // Check these last, because the devices above affect them.
         for (path, name) in [("/v1/campaigns", "campaigns"), ("/v1/outcomes/readers", "readers")] {
-            if let Some(recorded) = self.expected.get(name).filter(|_| is_current) {
+            if let Some(recorded) = self.expected.get(name) {
                 let actual = api.get(path).await.ok(200);
                 assert_eq!(Placeholders::default().difference(&actual[name], recorded), None, "{name} must be unchanged");
             }
@@ -261,7 +286,7 @@ impl Sample {
     /// Asserts that a new device is offered the open deliveries, each at its next step.
     async fn assert_open_offers(&self, address: &Address, user: &Value) {
         let name = text(user, "user");
-        let claims = json!({"sub": name, "exp": token::seconds_from_now(3_600)});
+        let claims = json!({"sub": name, "exp": self.opened_at_s() + 3_600});
         let token = token::signed(&claims, Algorithm::HS256, text(&self.expected, "token_secret"));
         let mut device = Hello::new(name, "tablet").with("token", json!(token)).max_in_flight(256).connect_to(address).await;
         let offers = json!(device.offers_until_caught_up().await);
@@ -312,23 +337,14 @@ async fn assert_user_unchanged(api: &Api, user: &Value) {
     }
 }
 
-/// Asserts that the open deliveries of an outdated sample have `expired` outcomes.
-async fn assert_expired(api: &Api, user: &Value) {
-    let name = text(user, "user");
-    for open in list(user, "deliveries").iter().filter(|delivery| delivery["expires_at"].is_number()) {
-        let is_end = |line: &Value| line["outcome"] == "expired" && line["id"] == open["id"] && line["window"] == open["window"];
-        let poll = || async { api.outcomes_of(name).await.iter().any(is_end).then_some(()) };
-        wait::until_with_deadline(DEADLINE, poll, || format!("{} of {name} is reported as expired", open["id"])).await;
-    }
-}
-
 /// A node that runs on a sample's data.
 struct SampleNode(Member);
 
 impl SampleNode {
-    /// Creates the node without starting it.
-    fn new(settings: Settings) -> SampleNode {
-        SampleNode(Member::new("n1", settings, Host::on_loopback()))
+    /// Creates the node without starting it. The sample's settings override `base`.
+    fn new(sample: &Sample, base: Settings) -> SampleNode {
+        let settings = sample.settings().fold(base, |settings, (key, value)| settings.with(key, value));
+        SampleNode(Member::new("n1", settings, sample.host()))
     }
 
     async fn start(&mut self) {

@@ -9,6 +9,7 @@ use super::targeting::send;
 use crate::support::api::Api;
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::requests::{page_hello, requested_offer};
+use crate::support::wait;
 
 const NODES: usize = 3;
 const SHORT_TOKEN_MAX_BYTES: usize = 160;
@@ -16,7 +17,7 @@ const SURVEY: &str = "/v1/campaigns/nps";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn survey_features_of_5274d2f_work_throughout_an_upgrade() {
-    let Some(released) = binary::released("5274d2f") else { return };
+    let released = binary::released("5274d2f");
     let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();
     let mut cluster = Cluster::start(Plan::of(NODES).on_hosts(installations.iter().map(Installation::host).collect())).await;
     let mut questions = Vec::new();
@@ -34,8 +35,6 @@ async fn survey_features_of_5274d2f_work_throughout_an_upgrade() {
             let deletion = send(&api, Method::DELETE, &format!("{SURVEY}/responses/{user}"), &Value::Null).await;
             assert!(deletion.status < 300, "{user}: {}", deletion.text);
         }
-        // Topics are unavailable only while an older node owns a shard.
-        cluster.until_balanced().await;
         check_newer_features(&cluster.member(0).admin(), stage + 1 == NODES).await;
     }
 
@@ -54,7 +53,9 @@ async fn check_newer_features(api: &Api, is_upgrade_complete: bool) {
         assert_eq!(send(api, Method::PUT, "/v1/campaigns/tuned", &tuned).await.json()["goal"]["tuning"], 500);
     } else {
         api.send(api.request(Method::PUT, "/v1/campaigns/tuned").json(&tuned)).await.problem(503, "unavailable");
-        api.get(&format!("{SURVEY}/summary?by=$topic")).await.problem(503, "unavailable");
+        // Topics are unavailable only while an older node owns a shard, which the balancer soon brings about.
+        let rejected = || async { Some(api.get(&format!("{SURVEY}/summary?by=$topic")).await).filter(|response| response.status != 200) };
+        wait::until("an older node owns a shard", rejected).await.problem(503, "unavailable");
     }
 }
 

@@ -25,7 +25,7 @@ pub fn needs_upgrade(response: &ApiResponse) -> bool {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn targeting_is_rejected_until_the_upgrade_is_finished() {
-    let Some(released) = binary::released("f9d87e2") else { return };
+    let released = binary::released("f9d87e2");
     let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();
     let mut cluster = Cluster::start(Plan::of(NODES).on_hosts(installations.iter().map(Installation::host).collect())).await;
     for (index, installation) in installations.iter().enumerate().skip(1) {
@@ -60,7 +60,7 @@ async fn targeting_is_rejected_until_the_upgrade_is_finished() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn samples_and_experiments_are_rejected_while_an_older_node_owns_a_shard() {
-    let Some(released) = binary::released("3bbb3be") else { return };
+    let released = binary::released("3bbb3be");
     let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();
     installations[1..].iter().for_each(|installation| installation.replace(&binary::current()));
     let cluster = Cluster::start(Plan::of(NODES).on_hosts(installations.iter().map(Installation::host).collect())).await;

@@ -37,8 +37,13 @@ async fn upgrade_from_5274d2f_and_rollback_keep_all_guarantees() {
     upgrade_and_roll_back("5274d2f").await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn upgrade_from_df277f4_and_rollback_keep_all_guarantees() {
+    upgrade_and_roll_back("df277f4").await;
+}
+
 async fn upgrade_and_roll_back(commit: &str) {
-    let Some(released) = binary::released(commit) else { return };
+    let released = binary::released(commit);
     let current = binary::current();
     let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();
     let mut cluster = Cluster::start(Plan::of(NODES).on_hosts(installations.iter().map(Installation::host).collect())).await;

@@ -1,8 +1,5 @@
 //! Tests of parsing, evaluating and explaining conditions.
 
-use std::io::Write;
-use std::path::Path;
-
 use proptest::prelude::*;
 use serde_json::{Value as Json, json};
 
@@ -21,21 +18,14 @@ fn mismatch(condition: &Json, attributes: &Json, tags: &[(&str, &str)]) -> Optio
     Condition::parse(&condition.to_string()).unwrap().mismatch(&Inputs::new(Some(&tags), Some(&attributes), NOW))
 }
 
-/// The cases are not part of this project. They are checked if they are beside it, or at `ENGAGE_CONDITION_CASES`.
+/// The cases are not part of this project. They are read from beside it, or from `ENGAGE_CONDITION_CASES`.
 #[test]
+#[ignore = "slow"]
 fn growthbook_cases_pass_if_present() {
     let beside = concat!(env!("CARGO_MANIFEST_DIR"), "/../shared/conditions/cases.json");
-    let path = match std::env::var("ENGAGE_CONDITION_CASES") {
-        Ok(path) => path,
-        Err(_) if Path::new(beside).exists() => beside.to_owned(),
-        Err(_) => {
-            let line = format!("SKIPPED growthbook_cases_pass_if_present: {beside} does not exist; hint: set ENGAGE_CONDITION_CASES\n");
-            // Unlike `eprintln!`, a direct write is not captured by the test harness.
-            std::io::stderr().write_all(line.as_bytes()).unwrap();
-            return;
-        }
-    };
-    let text = std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("cannot read {path}: {error}"));
+    let path = std::env::var("ENGAGE_CONDITION_CASES").unwrap_or_else(|_| beside.to_owned());
+    let text = std::fs::read_to_string(&path)
+        .unwrap_or_else(|error| panic!("cannot read {path}: {error}; hint: see \"Requirements\" in tests/README.md"));
     let cases: Vec<(String, Json, Json, bool)> = serde_json::from_str(&text).unwrap();
     assert!(!cases.is_empty());
     for (name, condition, attributes, expected) in cases {
