@@ -14,6 +14,10 @@ concurrency:
   group: ci-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
+env:
+  # A newer Rust has new warnings, and any warning fails the stage `clippy`. release.yml names the same version.
+  RUSTUP_TOOLCHAIN: "1.95.0"
+
 jobs:
   # Provides the binaries for the upgrade tests. Each is built only if it is not in the cache.
   released:
@@ -22,7 +26,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        commit: ["1f145af", "f9d87e2", "3bbb3be", "db8544f", "7caf48e", "5274d2f"]
+        commit: ["1f145af", "f9d87e2", "3bbb3be", "db8544f", "7caf48e", "5274d2f", "df277f4"]
     steps:
       - id: cache
         uses: actions/cache@v4
@@ -38,6 +42,7 @@ jobs:
       - if: steps.cache.outputs.cache-hit != 'true'
         name: Build
         run: |
+          rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
           git switch --detach ${{ matrix.commit }}
           cargo build --release --locked --bin engage
           strip -o engage-${{ matrix.commit }} target/release/engage
@@ -76,6 +81,7 @@ jobs:
           python-version: "3.11"
       - uses: mamba-org/setup-micromamba@v2
         if: matrix.stages == 's3 client'
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - uses: Swatinem/rust-cache@v2
         with:
           key: ${{ matrix.stages }}

@@ -11,6 +11,10 @@ on:
 permissions:
   contents: read
 
+env:
+  # The version with which ci.yml tests the code.
+  RUSTUP_TOOLCHAIN: "1.95.0"
+
 jobs:
   # Includes the upgrade tests.
   tests:
@@ -31,7 +35,7 @@ jobs:
           apt-get update
           DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends build-essential ca-certificates curl git
           curl --proto '=https' --tlsv1.2 --silent --show-error --fail --output /tmp/rustup.sh https://sh.rustup.rs
-          sh /tmp/rustup.sh -y --profile minimal --component llvm-tools --no-modify-path
+          sh /tmp/rustup.sh -y --default-toolchain "$RUSTUP_TOOLCHAIN" --profile minimal --component llvm-tools --no-modify-path
           echo "$HOME/.cargo/bin" >>"$GITHUB_PATH"
       - uses: actions/checkout@v4
         with:
