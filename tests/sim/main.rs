@@ -6,6 +6,8 @@
 //! [`plan`] and [`population`] derive the inputs from the seed. [`workloads`] and [`clients`] use the [`cluster`]
 //! through the [`network`]. [`checks`] and [`coverage`] evaluate the run.
 
+#![cfg_attr(test, allow(unused_imports, dead_code, reason = "the modules' unit tests run in tests.rs"))]
+
 mod runner;
 mod workloads;
 mod network;
@@ -18,6 +20,8 @@ mod plan;
 mod population;
 mod determinism;
 mod world;
+#[cfg(test)]
+mod self_tests;
 
 use std::io::Write;
 use std::process::ExitCode;
@@ -40,6 +44,10 @@ use runner::{arguments, child};
 use world::Options;
 
 fn main() -> ExitCode {
+    #[cfg(test)]
+    if std::env::var_os(self_tests::AS_SIMULATOR).is_none() {
+        return self_tests::run();
+    }
     // This must come first, because creating any `HashMap` draws random keys.
     if let Some(seed) = arguments::child_seed(std::env::args()) {
         randomness::seed(seed);

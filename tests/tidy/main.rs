@@ -17,3 +17,4 @@ mod tutorial;
 mod mutants;
 mod seeds;
 mod toolchain;
+mod ci;

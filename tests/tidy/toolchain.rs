@@ -1,10 +1,11 @@
-//! Checks that the documented minimum Rust version is sufficient for every dependency in `Cargo.lock`.
+//! Checks the dependencies in `Cargo.lock`: their minimum Rust version, and their features.
 
+use std::collections::BTreeSet;
 use std::process::Command;
 
 use serde_json::Value;
 
-use crate::source::root;
+use crate::source::{nothing_in, root};
 
 fn run(program: &str, arguments: &[&str]) -> String {
     let output = Command::new(program).args(arguments).current_dir(root()).output().expect("the program is installed");
@@ -31,4 +32,15 @@ fn minimum_rust_version_covers_every_dependency() {
     assert!(version(declared) >= newest, "{library} needs Rust {newest:?}, but Cargo.toml declares {declared}");
     let readme = std::fs::read_to_string(root().join("README.md")).expect("there is a README");
     assert!(readme.contains(&format!("Rust {declared} or newer")), "README.md does not require Rust {declared}");
+}
+
+/// Otherwise `cargo test` compiles that dependency again after `cargo run`, and everything that depends on it.
+#[test]
+fn tests_enable_no_further_features_of_the_servers_dependencies() {
+    let packages = |edges: &str| -> BTreeSet<String> {
+        let tree = run(env!("CARGO"), &["tree", "--locked", "--edges", edges, "--prefix=none", "--format={p} {f}"]);
+        tree.lines().map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
+    };
+    let changed: Vec<String> = packages("no-dev").difference(&packages("normal,build,dev")).cloned().collect();
+    nothing_in(&changed, "a dev-dependency adds features to these packages; enable those under [dependencies] too");
 }

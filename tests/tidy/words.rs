@@ -35,7 +35,10 @@ const WORDS_BANNED_IN_LEDGER: &[&str] = &[
 const PATHS_BANNED_IN_LEDGER: &[&str] = &["std::fs", "std::net", "std::io", "std::env", "std::time", "std::process"];
 
 /// Markers of unfinished work.
-const UNFINISHED: &[&str] = &["TODO", "FIXME", "XXX", "HACK", "todo!", "unimplemented!", "dbg!", "#[ignore"];
+const UNFINISHED: &[&str] = &["TODO", "FIXME", "XXX", "HACK", "todo!", "unimplemented!", "dbg!", "#[ignore", "ignore)]", " ignore = "];
+
+/// The only way to ignore a test. CI runs these tests too.
+const SLOW: &str = "#[ignore = \"slow\"]";
 
 #[test]
 fn ledger_reads_no_clock_and_does_no_io() {
@@ -73,7 +76,8 @@ fn nothing_is_left_unfinished() {
     // This file has to name the words.
     for source in rust().iter().filter(|source| !source.path.ends_with("tidy/words.rs")) {
         for word in UNFINISHED {
-            found.extend(source.text.match_indices(word).map(|(at, _)| format!("{}:{}: {word}", source.path, line_of(&source.text, at))));
+            let places = source.text.match_indices(word).filter(|(at, _)| !source.text[*at..].starts_with(SLOW));
+            found.extend(places.map(|(at, _)| format!("{}:{}: {word}", source.path, line_of(&source.text, at))));
         }
     }
     nothing_in(&found, "finish it, or open an issue");

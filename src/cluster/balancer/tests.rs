@@ -278,6 +278,7 @@ async fn with_drained_fourth_node() -> Cluster {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn only_a_lasting_absence_causes_copies() {
     let cluster = with_drained_fourth_node().await;
     for link in 1..=3 {
@@ -300,6 +301,7 @@ async fn only_a_lasting_absence_causes_copies() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn slow_copies_are_limited() {
     const SHARDS: u16 = 10;
     let mut cluster = Cluster::with_shards(2, SHARDS);

@@ -18,6 +18,7 @@ fn path(template: &str) -> String {
 }
 
 #[actix_web::test]
+#[ignore = "slow"]
 async fn protected_routes_return_401_without_valid_key() {
     let node = node();
     for entry in ROUTES.iter().filter(|entry| entry.access != Access::Anyone) {
@@ -35,6 +36,7 @@ async fn protected_routes_return_401_without_valid_key() {
 }
 
 #[actix_web::test]
+#[ignore = "slow"]
 async fn wrong_role_returns_403() {
     let node = node();
     let keys = [(Role::Publish, "publish-key"), (Role::Read, "read-key"), (Role::Editor, "editor-key"), (Role::Admin, "admin-key")];
@@ -186,6 +188,7 @@ fn campaign_webhook_reader_and_node_changes_are_audited() {
 
 /// Regression test: a dry run of a campaign used to start the real campaign.
 #[actix_web::test]
+#[ignore = "slow"]
 async fn unsupported_dry_run_is_rejected() {
     let node = node();
     let document = send(&node, TestRequest::with_uri("/openapi.json")).await.json();
@@ -225,6 +228,7 @@ async fn unknown_route_returns_404_and_wrong_method_405() {
 
 /// `Allow` is built from the registered routes, so this compares the document with what is really served.
 #[actix_web::test]
+#[ignore = "slow"]
 async fn documented_methods_match_allow_header() {
     let node = node();
     let document = send(&node, TestRequest::with_uri("/openapi.json")).await.json();

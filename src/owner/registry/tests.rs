@@ -18,6 +18,7 @@ fn command(name: &str) -> Command {
 }
 
 #[actix_web::test]
+#[ignore = "slow"]
 async fn calls_survive_actor_churn() {
     const USERS: u64 = 2;
     const THREADS: u64 = 3;

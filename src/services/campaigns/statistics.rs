@@ -169,6 +169,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn at_most_5_percent_of_experiments_without_an_effect_ever_get_a_verdict() {
         let mut rng = StdRng::seed_from_u64(1);
         for (percents, rate) in [(&[10, 90][..], 0.02), (&[10, 45, 45], 0.02), (&[50, 50], 0.1)] {

@@ -144,6 +144,7 @@ async fn api_calls_and_repeated_acks_never_wait_on_a_busy_node() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn senders_that_wait_for_their_results_keep_their_rate() {
     const ACK_COUNT: u32 = 1_500;
     for sender_count in [1, 8] {

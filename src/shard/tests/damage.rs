@@ -52,6 +52,7 @@ async fn ledger_panic_marks_shards_unsound() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn damaged_snapshot_error_names_the_file() {
     let folder = tempfile::tempdir().unwrap();
     filled(folder.path()).await;
@@ -71,6 +72,7 @@ async fn damaged_snapshot_error_names_the_file() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn missing_snapshot_is_detected_after_a_purge() {
     let folder = tempfile::tempdir().unwrap();
     let mut config = config(Some(folder.path()));

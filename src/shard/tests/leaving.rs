@@ -23,6 +23,7 @@ async fn wait_for_messages_in_flight() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn wiped_replica_keeps_its_vote_and_can_rejoin() {
     let folder = tempfile::tempdir().unwrap();
     for data_dir in [None, Some(folder.path())] {

@@ -62,17 +62,20 @@ impl StoreBuilder<TypeConfig, GroupLog, Machine, TempDir> for OnDisk {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn memory_store_passes_the_suite() {
     Suite::test_all(InMemory).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn disk_store_passes_the_suite() {
     let folder = tempfile::tempdir().unwrap();
     Suite::test_all(OnDisk::new(&folder, 1024 * 1024)).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn disk_store_without_tail_passes_the_suite() {
     let folder = tempfile::tempdir().unwrap();
     Suite::test_all(OnDisk::new(&folder, 0)).await.unwrap();

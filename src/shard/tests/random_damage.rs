@@ -240,6 +240,7 @@ fn kind(file: &Path) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn random_damage_is_reported_or_harmless() {
     let (seed, site_count) = (number("ENGAGE_SEED", 1), number("ENGAGE_PLACES", 24));
     println!("seed {seed}, {site_count} places");

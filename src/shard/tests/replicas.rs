@@ -117,6 +117,7 @@ async fn publish_duplicates(cluster: &Cluster, name: &str) {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn log_outgrows_the_snapshot_only_for_an_absent_replica() {
     const SHORT_BYTES: u64 = 1024 * 1024;
     let tune = |config: &mut ShardsConfig| (config.tuning.snapshot_interval_ms, config.tuning.keep_log_bytes) = (1_000, 16 * SHORT_BYTES);
@@ -166,6 +167,7 @@ async fn outgrow_the_log(cluster: &Cluster, name: &str) {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn lagging_learner_catches_up_from_a_snapshot() {
     let folder = tempfile::tempdir().unwrap();
     for data_dir in [None, Some(folder.path())] {
@@ -199,6 +201,7 @@ async fn snapshot_is_resent_after_a_lost_chunk() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn slow_replica_does_not_block_log_purging() {
     let cluster = Cluster::start(3, None, short_logs).await;
     cluster.widen(SHARD).await;

@@ -69,16 +69,19 @@ async fn assert_fails_over(departure: Departure) {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn stopped_leader_is_replaced() {
     assert_fails_over(Departure::Stop).await;
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn killed_leader_is_replaced() {
     assert_fails_over(Departure::Kill).await;
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn hung_leader_is_replaced() {
     assert_fails_over(Departure::Hang).await;
 }

@@ -35,6 +35,7 @@ async fn wait_for_snapshots(shards: &Shards) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn restart_recovers_from_snapshot_and_log() {
     let folder = tempfile::tempdir().unwrap();
     let shards = start(small(Some(folder.path()))).await.unwrap();

@@ -288,6 +288,7 @@ async fn missing_hello_is_reported_before_other_errors() {
 }
 
 #[actix_web::test]
+#[ignore = "slow"]
 async fn connection_closes_unless_token_is_renewed() {
     let node = accepting_node();
     let (mut renewed, mut expiring) = (node.open().await, node.open().await);
@@ -530,6 +531,7 @@ async fn drain_sends_bye_to_all_clients() {
 }
 
 #[actix_web::test]
+#[ignore = "slow"]
 async fn heartbeat_closes_only_silent_clients() {
     // A client has one heartbeat interval to respond. The second ping is sent only if it responded to the first.
     let node = node(FakeLedger::accepting_all(), Limits { heartbeat_ms: 3_000, close_timeout_ms: 200, ..Limits::default() });

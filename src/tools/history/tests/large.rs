@@ -133,6 +133,7 @@ fn history(seed: u64) -> Vec<Entry> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn large_history_is_checked_in_time() {
     let seed = 20_261_123;
     let entries = history(seed);
