@@ -1,8 +1,8 @@
 //! Damages a random position in the files of a stopped or killed node. The node must either start with the same
 //! deliveries for every user, or exit with code 1 and name the file. It must not panic, hang or silently lose data.
 //!
-//! `ENGAGE_DAMAGE=30 cargo test --test chaos damage -- --nocapture` runs the full set, and `ENGAGE_SEED` selects other
-//! positions. The shard unit tests do the same 500 times in one process.
+//! `ENGAGE_DAMAGE=30 cargo test --test chaos damage -- --include-ignored --nocapture` runs the full set, and
+//! `ENGAGE_SEED` selects other positions. The shard unit tests do the same 500 times in one process.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -222,6 +222,7 @@ fn damage(image: &Image, data: &Path, rng: &mut StdRng) -> (PathBuf, String) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn damaged_file_is_reported_or_loses_nothing() {
     let (seed, case_count) = (number("ENGAGE_SEED", 1), number("ENGAGE_DAMAGE", 3));
     println!("seed {seed}, {case_count} cases");

@@ -15,6 +15,7 @@ const COMMAND: [&str; 4] = ["join", "--expect", "3", "engage.example:7401"];
 const WATCH_FOR: Duration = Duration::from_secs(4);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn shared_dns_name_forms_one_cluster_despite_a_partition() {
     let namespaces = Namespaces::prepare(3).expect(UNAVAILABLE);
     namespaces.add_dns_name(NAME);

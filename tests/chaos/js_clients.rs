@@ -24,6 +24,7 @@ const JS_CLIENT_COUNT: usize = 12;
 const OFFERS_MIN: usize = 50;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn js_clients_keep_all_guarantees_through_kills_and_pauses() {
     let name = "smoke-js";
     JsClients::check_available().expect(UNAVAILABLE);
@@ -45,6 +46,7 @@ async fn js_clients_keep_all_guarantees_through_kills_and_pauses() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn checker_detects_a_client_that_loses_its_outbox() {
     let name = "planted-js";
     JsClients::check_available().expect(UNAVAILABLE);

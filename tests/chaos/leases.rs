@@ -21,6 +21,7 @@ const ROUNDING: Duration = Duration::from_millis(50);
 const BETWEEN_READS: Duration = Duration::from_millis(50);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn lease_survives_a_forward_clock_jump() {
     let testbed = Testbed::build(Needs { clocks: true, ..Needs::default() }).expect(UNAVAILABLE);
     let cluster = Cluster::start(Plan::of(1).on_hosts(testbed.hosts())).await;

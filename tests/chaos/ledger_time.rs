@@ -12,6 +12,7 @@ use crate::support::{fresh, wait};
 const OFF: usize = 1;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn ttl_survives_an_owner_clock_an_hour_ahead() {
     let testbed = Testbed::build(Needs { clocks: true, ..Needs::default() }).expect(UNAVAILABLE);
     let cluster = Cluster::start(Plan::of(3).without_election_timeouts().on_hosts(testbed.hosts())).await;

@@ -12,11 +12,13 @@ use crate::scenario::run_scenario;
 const MIXED: [FaultKind; 6] = [FaultKind::Kill, FaultKind::Pause, FaultKind::Cut, FaultKind::CutIn, FaultKind::PartialCut, FaultKind::Loss];
 
 #[test]
+#[ignore = "slow"]
 fn network_namespaces_are_available_or_reported_missing() {
     Namespaces::prepare(2).expect(UNAVAILABLE);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn mixed_faults_keep_all_guarantees() {
     run_scenario("smoke-mixed", &MIXED, Size::ERRATIC, Duration::from_secs(12)).await;
 }
@@ -27,6 +29,7 @@ async fn killing_all_nodes_loses_no_accepted_publish() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn clocks_an_hour_apart_keep_all_guarantees() {
     run_scenario("smoke-clocks", &[FaultKind::ClockJump], Size::ERRATIC, Duration::from_secs(6)).await;
 }

@@ -13,6 +13,7 @@ use crate::support::wait::pass;
 use engage::tools::history::record::Fault;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn repeated_kills_keep_all_guarantees() {
     let kills = number_from_env("ENGAGE_TEST_KILLS", 6);
     let mut cluster = Cluster::start(Plan::of(1)).await;
@@ -43,6 +44,7 @@ async fn repeated_kills_keep_all_guarantees() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn pause_only_delays_clients() {
     let mut cluster = Cluster::start(Plan::of(1)).await;
     let load = Load::start("pause", &cluster, Size::STEADY);

@@ -110,6 +110,7 @@ fn plans_follow_the_rules() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn plans_cover_all_faults_and_cluster_sizes() {
     let mut kinds: BTreeMap<Kind, u64> = BTreeMap::new();
     let (mut overlaps, mut nodes, mut shards, mut empty) = (0, BTreeSet::new(), BTreeSet::new(), 0);

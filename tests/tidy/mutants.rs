@@ -1,6 +1,6 @@
 //! Checks that every mutant is used in the code and listed in `tests/mutants/table.md`, with tests that exist.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::source::{Source, files, nothing_in, root};
 
@@ -49,6 +49,7 @@ fn every_mutant_is_used_and_listed() {
 #[test]
 fn tests_listed_for_mutants_exist() {
     let mut found = Vec::new();
+    let mut sources = BTreeMap::new();
     for Row { mutant, tests } in rows() {
         if tests.is_empty() {
             found.push(format!("{mutant}: no test kills it"));
@@ -57,7 +58,7 @@ fn tests_listed_for_mutants_exist() {
             let suite = test.split("::").next().unwrap_or_default();
             let folder = if suite == "lib" { "src".to_owned() } else { format!("tests/{suite}") };
             let name = format!("fn {}(", test.rsplit("::").next().unwrap_or_default());
-            if !files(&folder, ".rs").iter().any(|file| file.code.contains(&name)) {
+            if !sources.entry(folder).or_insert_with_key(|folder| files(folder, ".rs")).iter().any(|file| file.code.contains(&name)) {
                 found.push(format!("{mutant}: {test} does not exist"));
             }
         }

@@ -1,8 +1,8 @@
 //! Damages a data directory at a random position. The node must then start with the same state, or fail with an error
 //! that names the file. It must never hang, panic or silently lose committed data.
 //!
-//! Run the full set with `ENGAGE_PLACES=500 cargo test --lib random_damage -- --nocapture`. Set `ENGAGE_SEED` to choose
-//! other positions.
+//! Run the full set with `ENGAGE_PLACES=500 cargo test --lib random_damage -- --include-ignored --nocapture`. Set
+//! `ENGAGE_SEED` to choose other positions.
 
 use std::collections::BTreeMap;
 use std::fmt;

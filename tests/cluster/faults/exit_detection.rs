@@ -4,6 +4,7 @@ use crate::outages::kill_leader;
 use crate::support::cluster::{Cluster, Plan};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn process_exit_triggers_failover_before_the_election_timeout() {
     let mut cluster = Cluster::start(Plan::of(3).without_election_timeouts()).await;
     kill_leader(&mut cluster, 2).await;

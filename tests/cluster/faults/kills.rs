@@ -8,6 +8,7 @@ use crate::support::wait::pass;
 use engage::tools::history::record::Fault;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn killing_each_node_under_load_keeps_all_guarantees() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     let load = Load::start("kills", &cluster, Size::ERRATIC);

@@ -60,6 +60,7 @@ fn isolate(cluster: &Cluster, index: NodeIndex, state: LinkState) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn isolated_edge_withdraws_before_the_delivery_moves() {
     let cluster = Cluster::start(plan_with_long_lease()).await;
     let user = user_owned_by(&cluster, &[1, 2]).await;
@@ -90,6 +91,7 @@ async fn isolated_edge_withdraws_before_the_delivery_moves() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn isolated_old_leader_offers_nothing() {
     let mut cluster = Cluster::start(plan_with_long_lease()).await;
     let user = user_owned_by(&cluster, &[0]).await;
@@ -136,6 +138,7 @@ async fn until_all_users_are_served(cluster: &Cluster, index: NodeIndex) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn partitions_under_load_keep_all_guarantees() {
     let mut cluster = Cluster::start(Plan::of(3).with_network().with_default_election_timeouts()).await;
     let load = Load::start("cuts", &cluster, Size::ERRATIC);

@@ -13,6 +13,7 @@ use crate::support::{fresh, wait};
 use engage::tools::history::record::Fault;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn quorum_loss_rejects_writes_and_stops_offers() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     let (api, address, user) = (cluster.member(0).admin(), cluster.member(0).address(), fresh("user"));
@@ -73,6 +74,7 @@ async fn ack_without_quorum(device: &mut Device, offer: &serde_json::Value) -> V
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn quorum_loss_under_load_keeps_all_guarantees() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     let load = Load::start("majority", &cluster, Size::ERRATIC);

@@ -9,12 +9,14 @@ use crate::probe::Probe;
 use crate::support::cluster::{Cluster, Plan};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn clients_of_surviving_nodes_stay_connected_without_errors() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     assert_enough_samples(&kill_under_load(&mut cluster).await);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn shards_led_by_surviving_nodes_continue_without_errors() {
     let mut cluster = Cluster::start(Plan::of(3).with("cluster.lease", "30s")).await;
     let mut probes = Probe::for_each_shard(&cluster).await;

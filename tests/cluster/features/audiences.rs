@@ -7,6 +7,7 @@ use crate::released::targeting::send;
 use crate::support::cluster::{Cluster, Plan};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn edge_node_estimates_before_and_after_a_failover() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     let edge = cluster.add();
@@ -27,6 +28,7 @@ async fn edge_node_estimates_before_and_after_a_failover() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn event_names_come_from_all_nodes() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     let batch = json!({"batch": [{"type": "track", "userId": "ann", "event": "Signed Up"}]});

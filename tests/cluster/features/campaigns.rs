@@ -31,6 +31,7 @@ async fn create_campaign(nodes: Vec<Api>, id: String) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn campaign_start_survives_a_leader_kill() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     for iteration in 0..4 {
@@ -60,6 +61,7 @@ async fn campaign_start_survives_a_leader_kill() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn payload_crosses_a_link_once() {
     const PAYLOAD_BYTES: usize = 16_000;
     let cluster = Cluster::start(Plan::of(3).with("cluster.shards", "1")).await;

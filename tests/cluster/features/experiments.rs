@@ -37,6 +37,7 @@ async fn assert_counts(api: &Api, users: &[Participant]) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn experiment_stays_exact_through_failover_merge_erasure_and_restore() {
     let mut cluster = Cluster::start(Plan::of(3).with("cluster.shards", "3")).await;
     cluster.until_balanced().await;

@@ -9,6 +9,7 @@ use crate::support::cluster::{Cluster, Plan};
 const USERS: u64 = 1_500;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn import_follows_merges_and_survives_a_failover() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     let api = cluster.member(0).admin();

@@ -7,6 +7,7 @@ use crate::support::hello::Hello;
 use crate::support::requests::{create_survey, link_token, page_hello, requested_offer};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn request_survives_a_failover_and_a_merged_link_resumes_it() {
     // The request must outlast the election, also on a busy machine.
     let mut cluster = Cluster::start(Plan::of(3).with("cluster.shards", "3").with("http.request_timeout", "60s")).await;

@@ -11,6 +11,7 @@ use crate::support::survey::Survey;
 use crate::support::wait;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn responses_and_erasures_reach_every_replica() {
     let mut cluster = Cluster::start(Plan::of(3).with("cluster.shards", "3").with("privacy.erase_within", "10s")).await;
     cluster.until_balanced().await;

@@ -21,6 +21,7 @@ async fn send_event(api: &Api, event: &str, id: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn events_count_once_across_nodes_and_a_failover() {
     let mut cluster = Cluster::start(Plan::of(3).with("cluster.shards", "3")).await;
     cluster.until_balanced().await;

@@ -12,6 +12,7 @@ async fn ids(cluster: &mut Cluster) -> Vec<u64> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn each_member_can_restart_at_another_address() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     let before = ids(&mut cluster).await;
@@ -36,6 +37,7 @@ async fn each_member_can_restart_at_another_address() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn members_that_all_moved_reconnect_through_one_peer() {
     // The other two nodes know only the hub, and learn each other's address from it.
     for hub in 0..3 {

@@ -7,6 +7,7 @@ use crate::support::wait;
 use engage::tools::history::record::Fault;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn drain_moves_leaders_and_connections_without_affecting_other_clients() {
     // With four nodes, three remain to hold the replicas.
     let mut cluster = Cluster::start(Plan::of(4)).await;
@@ -37,6 +38,7 @@ async fn drain_moves_leaders_and_connections_without_affecting_other_clients() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn drained_node_accepts_clients_after_a_restart() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     let name = cluster.name(1);

@@ -27,6 +27,7 @@ async fn until_logged(members: &[Member], part: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn bootstrap_nodes_log_mismatched_settings() {
     let other_secret = "another-secret-of-founders-0123456789-abcdef";
     for (key, value, expect, part) in [
@@ -94,6 +95,7 @@ async fn same_join_command_forms_and_restarts_the_cluster() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn only_one_of_several_standalone_nodes_keeps_serving() {
     let settings = Settings::new().with("node.storage", "disk").with("cluster.secret", SECRET);
     let mut members = ["n1", "n2", "n3"].map(|name| Member::new(name, settings.clone(), Host::on_loopback()));

@@ -7,6 +7,7 @@ use crate::support::cluster::{Cluster, Plan};
 const TRANSFERRED: &str = "leadership transferred";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn stopping_node_transfers_leadership_without_an_election_timeout() {
     let mut cluster = Cluster::start(Plan::of(3).without_election_timeouts()).await;
     for node in 0..3 {

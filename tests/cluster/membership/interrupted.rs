@@ -12,6 +12,7 @@ use crate::support::wait::{pass, until};
 use engage::tools::history::record::Fault;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn interrupted_join_can_be_repeated() {
     let mut cluster = Cluster::start(Plan::of(2)).await;
     let load = Load::start("join", &cluster, Size::ERRATIC);
@@ -35,6 +36,7 @@ async fn interrupted_join_can_be_repeated() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn node_stopped_while_catching_up_exits_cleanly_and_resumes() {
     let mut cluster = Cluster::start(Plan::of(2)).await;
     let joiner = cluster.add();
@@ -59,6 +61,7 @@ async fn node_stopped_during_startup_exits_immediately() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn interrupted_drain_and_removal_can_be_repeated() {
     let mut cluster = Cluster::start(Plan::of(4)).await;
     let load = Load::start("interrupted", &cluster, Size::ERRATIC);

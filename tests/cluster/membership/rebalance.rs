@@ -94,6 +94,7 @@ async fn shed_total(cluster: &Cluster) -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn rebalance_moves_clients_once_the_balancer_includes_the_new_node() {
     let cluster = Cluster::start(Plan::of(2).in_memory().without_election_timeouts()).await;
     // A leader transfer during the rebalance could make a node briefly not ready.

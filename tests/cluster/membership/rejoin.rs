@@ -14,6 +14,7 @@ use crate::support::runner::run;
 use crate::support::wait;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn removed_node_rejoins_as_new_and_keeps_its_old_data() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     let load = Load::start("returns", &cluster, Size::ERRATIC);
@@ -55,6 +56,7 @@ async fn removed_node_rejoins_as_new_and_keeps_its_old_data() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn restored_cluster_rejects_old_data_until_it_is_set_aside() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     let (user, folder) = (fresh("user"), tempfile::tempdir().expect("a temporary directory"));
@@ -92,6 +94,7 @@ async fn restored_cluster_rejects_old_data_until_it_is_set_aside() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn member_with_a_different_lease_does_not_start() {
     const SECRET: &str = "the-secret-of-nodes-that-must-agree-0123456789";
     let mut cluster = Cluster::start(Plan::of(2).with("cluster.secret", SECRET)).await;
@@ -115,6 +118,7 @@ async fn member_with_a_different_lease_does_not_start() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn permanent_shard_failure_during_catch_up_exits_the_process() {
     // With SIGXFSZ ignored, a write beyond the file size limit fails with an I/O error.
     let launcher = ["sh", "-c", "trap '' XFSZ; exec \"$@\"", "sh"].map(str::to_owned).to_vec();

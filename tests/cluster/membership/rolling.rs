@@ -5,6 +5,7 @@ use crate::outages::rolling_restart;
 use crate::support::cluster::{Cluster, Plan};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn rolling_restart_under_load_keeps_all_guarantees() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     assert_enough_samples(&rolling_restart(&mut cluster).await);

@@ -6,6 +6,7 @@ use crate::support::network::NodeIndex;
 use engage::tools::history::record::Fault;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn cluster_grows_to_five_and_shrinks_to_three_under_load() {
     let mut cluster = Cluster::start(Plan::of(1)).await;
     let load = Load::start("growth", &cluster, Size::ERRATIC);

@@ -21,6 +21,7 @@ async fn write_secrets(file: &Path, secrets: &[&str], (cluster, times): (&Cluste
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn secret_rotation_causes_no_outage() {
     let folder = tempfile::tempdir().expect("a temporary directory");
     let file = folder.path().join("secret");

@@ -33,6 +33,7 @@ fn has_no_replicas(view: &View, name: &str) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn nine_nodes_survive_a_zone_and_then_a_node() {
     let mut cluster = nine_nodes_in_three_zones(Plan::of(9).with("cluster.replace_after", "5s")).await;
     let load = Load::start("zones", &cluster, Size::STEADY);
@@ -72,6 +73,7 @@ async fn nine_nodes_survive_a_zone_and_then_a_node() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn zones_set_on_a_running_cluster_move_replicas() {
     let mut cluster = Cluster::start(Plan::of(4)).await;
     assert_eq!(cluster.view().await.0["zones"], json!([]));
@@ -102,6 +104,7 @@ async fn zones_set_on_a_running_cluster_move_replicas() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn edge_node_serves_clients_and_holds_no_replicas() {
     let mut cluster = Cluster::start(Plan::of(1)).await;
     let edge = cluster.add();

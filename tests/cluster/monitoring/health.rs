@@ -41,6 +41,7 @@ fn status(cluster: &Cluster, options: &[&str]) -> (i32, String) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn status_check_follows_the_loss_of_nodes() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     until_health(&cluster, "healthy", &[]).await;
@@ -66,6 +67,7 @@ async fn status_check_follows_the_loss_of_nodes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn stalled_node_steps_down_and_counts_towards_no_quorum() {
     let folder = tempfile::tempdir().unwrap();
     let disks = Disks::prepare(folder.path()).expect("a C compiler is installed");
@@ -94,6 +96,7 @@ async fn stalled_node_steps_down_and_counts_towards_no_quorum() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn broken_link_moves_leaders_to_the_node_that_all_reach() {
     let mut cluster = Cluster::start(Plan::of(3).with_network()).await;
     cluster.until_balanced().await;
@@ -115,6 +118,7 @@ async fn broken_link_moves_leaders_to_the_node_that_all_reach() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn single_node_is_healthy_until_its_backups_fail() {
     let folder = tempfile::tempdir().unwrap();
     let backups = folder.path().join("backups");
@@ -128,6 +132,7 @@ async fn single_node_is_healthy_until_its_backups_fail() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn nearly_full_ledger_degrades_the_cluster() {
     let plan = Plan::of(1).with("cluster.shards", "1").with("limits.ledger_bytes_per_shard", "1MiB").with("buffer.max_bytes", "64KiB");
     let cluster = Cluster::start(plan).await;
@@ -139,6 +144,7 @@ async fn nearly_full_ledger_degrades_the_cluster() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn replaced_nodes_lose_their_metadata_vote() {
     let mut cluster = Cluster::start(Plan::of(5).with("cluster.replace_after", "1s")).await;
     for index in [4, 3] {

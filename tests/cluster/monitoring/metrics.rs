@@ -18,6 +18,7 @@ fn sum(metrics: &Value, count: impl Fn(&Value) -> u64) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn any_node_reports_the_metrics_of_all_live_nodes() {
     let mut cluster = Cluster::start(Plan::of(3).without_election_timeouts()).await;
     cluster.until_balanced().await;

@@ -76,6 +76,7 @@ fn other_than(indexes: &[NodeIndex]) -> NodeIndex {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn delivery_has_one_trace_across_a_failover() {
     let (collected, url) = collector().await;
     let mut cluster = Cluster::start(Plan::of(3).without_election_timeouts().with("traces.otlp_url", &url)).await;

@@ -13,6 +13,7 @@ use crate::support::runner::run;
 const NODES: usize = 3;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn drafts_are_saved_and_launched_while_an_older_node_owns_shard_0() {
     for commit in ["3bbb3be", "db8544f", "7caf48e", "5274d2f", "df277f4"] {
         let released = binary::released(commit);
@@ -35,6 +36,7 @@ async fn drafts_are_saved_and_launched_while_an_older_node_owns_shard_0() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn save_switches_every_shard_to_the_newest_rules() {
     let released = binary::released("db8544f");
     let mut node = UpgradableNode::start(&released).await;

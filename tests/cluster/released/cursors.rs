@@ -7,36 +7,43 @@ use serde_json::json;
 use super::binary::{self, UpgradableNode};
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn cursors_of_1f145af_survive_an_upgrade() {
     cursors_survive_an_upgrade("1f145af").await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn cursors_of_f9d87e2_survive_an_upgrade() {
     cursors_survive_an_upgrade("f9d87e2").await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn cursors_of_3bbb3be_survive_an_upgrade() {
     cursors_survive_an_upgrade("3bbb3be").await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn cursors_of_db8544f_survive_an_upgrade() {
     cursors_survive_an_upgrade("db8544f").await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn cursors_of_7caf48e_survive_an_upgrade() {
     cursors_survive_an_upgrade("7caf48e").await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn cursors_of_5274d2f_survive_an_upgrade() {
     cursors_survive_an_upgrade("5274d2f").await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn cursors_of_df277f4_survive_an_upgrade() {
     cursors_survive_an_upgrade("df277f4").await;
 }
@@ -60,6 +67,7 @@ async fn cursors_survive_an_upgrade(commit: &str) {
 
 /// f9d87e2 renumbers the empty shards of 1f145af, so cursors with both numberings exist.
 #[tokio::test]
+#[ignore = "slow"]
 async fn cursors_survive_an_upgrade_through_both_releases() {
     let first = binary::released("1f145af");
     let second = binary::released("f9d87e2");

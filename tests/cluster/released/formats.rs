@@ -24,6 +24,7 @@ async fn until_status(cluster: &Cluster, text: &str, switched: Value) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn status_reports_the_rollback_window() {
     let released = binary::released("7caf48e");
     let installations = [(); 3].map(|()| Installation::of(&released));

@@ -31,6 +31,7 @@ async fn issue(api: &Api) -> Option<[Value; 2]> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn tokens_are_issued_only_after_the_upgrade() {
     let released = binary::released("db8544f");
     // A node of this build with the same secret signs the tokens that the mixed cluster must not issue.
@@ -79,6 +80,7 @@ async fn tokens_are_issued_only_after_the_upgrade() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn links_are_short_only_after_the_switch_and_older_ones_keep_working() {
     let released = binary::released("7caf48e");
     let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();

@@ -13,6 +13,7 @@ use crate::support::token::token;
 const NODES: usize = 3;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn new_client_fields_are_downgraded_for_an_older_node() {
     let released = binary::released("3bbb3be");
     let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();

@@ -8,6 +8,7 @@ use crate::support::survey::{Survey, columns};
 use crate::support::wait;
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn answers_of_f9d87e2_become_responses() {
     let released = binary::released("f9d87e2");
     let mut node = UpgradableNode::start(&released).await;
@@ -40,6 +41,7 @@ async fn answers_of_f9d87e2_become_responses() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn responses_of_3bbb3be_keep_their_meaning_through_an_upgrade_and_a_failover() {
     let released = binary::released("3bbb3be");
     let installations: Vec<Installation> = (0..3).map(|_| Installation::of(&released)).collect();

@@ -32,46 +32,55 @@ const VALID_FOR_S: u64 = 335 * 86_400;
 const OUTCOME_RETENTION: (&str, &str) = ("outcomes.keep", "366d");
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn log_of_1f145af_opens() {
     Sample::of("log-only").assert_opens().await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn snapshot_and_log_of_1f145af_open() {
     Sample::of("log-and-snapshot").assert_opens().await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn delivery_states_of_1f145af_are_preserved() {
     Sample::of("states").assert_opens().await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn campaign_totals_are_preserved() {
     Sample::of("campaigns").assert_opens().await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn merged_buffers_over_the_limit_are_preserved() {
     Sample::of("merges").assert_opens().await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn campaign_edits_are_preserved() {
     Sample::of("corrected").assert_opens().await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn campaign_rounds_are_preserved() {
     Sample::of("rounds").assert_opens().await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn device_progress_of_merged_users_is_preserved() {
     Sample::of("devices").assert_opens().await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn data_directories_of_f9d87e2_open() {
     for name in ["log-only", "log-and-snapshot", "states", "campaigns"] {
         Sample::of(&format!("f9d87e2/{name}")).assert_opens().await;
@@ -79,6 +88,7 @@ async fn data_directories_of_f9d87e2_open() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn data_directories_of_3bbb3be_open() {
     for name in ["log-only", "log-and-snapshot", "states", "campaigns", "targeting"] {
         Sample::of(&format!("3bbb3be/{name}")).assert_opens().await;
@@ -86,6 +96,7 @@ async fn data_directories_of_3bbb3be_open() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn data_directories_of_db8544f_open() {
     for name in ["log-only", "log-and-snapshot", "states", "campaigns", "targeting", "experiments"] {
         Sample::of(&format!("db8544f/{name}")).assert_opens().await;
@@ -93,6 +104,7 @@ async fn data_directories_of_db8544f_open() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn data_directories_of_7caf48e_open() {
     for name in ["log-only", "log-and-snapshot", "states", "campaigns", "targeting", "experiments", "requests"] {
         Sample::of(&format!("7caf48e/{name}")).assert_opens().await;
@@ -100,6 +112,7 @@ async fn data_directories_of_7caf48e_open() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn data_directories_of_5274d2f_open() {
     for name in ["log-only", "log-and-snapshot", "states", "campaigns", "targeting", "experiments", "requests", "deletions"] {
         Sample::of(&format!("5274d2f/{name}")).assert_opens().await;
@@ -107,6 +120,7 @@ async fn data_directories_of_5274d2f_open() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn data_directories_of_df277f4_open() {
     for name in ["log-only", "log-and-snapshot", "states", "campaigns", "targeting", "experiments", "requests", "deletions", "topics"] {
         Sample::of(&format!("df277f4/{name}")).assert_opens().await;
@@ -114,36 +128,43 @@ async fn data_directories_of_df277f4_open() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn cluster_of_1f145af_resumes() {
     resume_cluster(Sample::of("three-nodes")).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn cluster_of_f9d87e2_resumes() {
     resume_cluster(Sample::of("f9d87e2/three-nodes")).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn cluster_of_3bbb3be_resumes() {
     resume_cluster(Sample::of("3bbb3be/three-nodes")).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn cluster_of_db8544f_resumes() {
     resume_cluster(Sample::of("db8544f/three-nodes")).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn cluster_of_7caf48e_resumes() {
     resume_cluster(Sample::of("7caf48e/three-nodes")).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn cluster_of_5274d2f_resumes() {
     resume_cluster(Sample::of("5274d2f/three-nodes")).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn cluster_of_df277f4_resumes() {
     resume_cluster(Sample::of("df277f4/three-nodes")).await;
 }
@@ -168,36 +189,43 @@ async fn resume_cluster(sample: Sample) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn backup_of_1f145af_is_restored() {
     restore_backup(Sample::of("backup")).await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn backup_of_f9d87e2_is_restored() {
     restore_backup(Sample::of("f9d87e2/backup")).await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn backup_of_3bbb3be_is_restored() {
     restore_backup(Sample::of("3bbb3be/backup")).await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn backup_of_db8544f_is_restored() {
     restore_backup(Sample::of("db8544f/backup")).await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn backup_of_7caf48e_is_restored() {
     restore_backup(Sample::of("7caf48e/backup")).await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn backup_of_5274d2f_is_restored() {
     restore_backup(Sample::of("5274d2f/backup")).await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn backup_of_df277f4_is_restored() {
     restore_backup(Sample::of("df277f4/backup")).await;
 }

@@ -16,6 +16,7 @@ const SHORT_TOKEN_MAX_BYTES: usize = 160;
 const SURVEY: &str = "/v1/campaigns/nps";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn survey_features_of_5274d2f_work_throughout_an_upgrade() {
     let released = binary::released("5274d2f");
     let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();

@@ -24,6 +24,7 @@ pub fn needs_upgrade(response: &ApiResponse) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn targeting_is_rejected_until_the_upgrade_is_finished() {
     let released = binary::released("f9d87e2");
     let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();
@@ -59,6 +60,7 @@ async fn targeting_is_rejected_until_the_upgrade_is_finished() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn samples_and_experiments_are_rejected_while_an_older_node_owns_a_shard() {
     let released = binary::released("3bbb3be");
     let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();

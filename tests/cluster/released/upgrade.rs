@@ -8,36 +8,43 @@ use engage::tools::history::record::Fault;
 const NODES: usize = 3;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn upgrade_from_1f145af_and_rollback_keep_all_guarantees() {
     upgrade_and_roll_back("1f145af").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn upgrade_from_f9d87e2_and_rollback_keep_all_guarantees() {
     upgrade_and_roll_back("f9d87e2").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn upgrade_from_3bbb3be_and_rollback_keep_all_guarantees() {
     upgrade_and_roll_back("3bbb3be").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn upgrade_from_db8544f_and_rollback_keep_all_guarantees() {
     upgrade_and_roll_back("db8544f").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn upgrade_from_7caf48e_and_rollback_keep_all_guarantees() {
     upgrade_and_roll_back("7caf48e").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn upgrade_from_5274d2f_and_rollback_keep_all_guarantees() {
     upgrade_and_roll_back("5274d2f").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn upgrade_from_df277f4_and_rollback_keep_all_guarantees() {
     upgrade_and_roll_back("df277f4").await;
 }

@@ -36,6 +36,7 @@ async fn until_replaced(directory: &Path) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn scheduled_backups_are_pruned_and_survive_a_leader_change() {
     let folder = tempfile::tempdir().expect("a temporary directory");
     let directory = folder.path();

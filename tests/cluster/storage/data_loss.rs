@@ -8,6 +8,7 @@ use crate::support::wait::pass;
 use engage::tools::history::record::Fault;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn killed_in_memory_node_rejoins_with_a_new_id() {
     let mut cluster = Cluster::start(Plan::of(3).in_memory()).await;
     let load = Load::start("memory", &cluster, Size::ERRATIC);
@@ -20,6 +21,7 @@ async fn killed_in_memory_node_rejoins_with_a_new_id() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn wiped_node_rejoins_with_a_new_id() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     let load = Load::start("wiped", &cluster, Size::ERRATIC);

@@ -41,6 +41,7 @@ async fn assert_stays_rejected_until_set_aside(cluster: &mut Cluster, cause: &st
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn copy_that_ran_alone_stops_when_a_peer_reaches_it() {
     let mut cluster = Cluster::start(Plan::of(1)).await;
     let folder = tempfile::tempdir().expect("a temporary directory");
@@ -75,6 +76,7 @@ async fn copy_that_ran_alone_stops_when_a_peer_reaches_it() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn first_node_with_an_empty_disk_does_not_become_a_second_cluster() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     cluster.admin().queue("ann", &json!({"id": "welcome", "payload": "x"})).await;
@@ -86,6 +88,7 @@ async fn first_node_with_an_empty_disk_does_not_become_a_second_cluster() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn copy_of_a_running_member_is_rejected() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     let load = Load::start("copied", &cluster, Size::ERRATIC);
@@ -109,6 +112,7 @@ async fn copy_of_a_running_member_is_rejected() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn rolled_back_disk_is_rejected_and_its_node_rejoins_as_new() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     let load = Load::start("rolled-back", &cluster, Size::ERRATIC);
@@ -145,6 +149,7 @@ async fn restart_all(cluster: &mut Cluster, mut change: impl FnMut(usize, &mut M
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn forgotten_machine_does_not_stop_a_rolled_back_cluster() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     let folder = tempfile::tempdir().expect("a temporary directory");

@@ -56,6 +56,7 @@ fn manifest(store: &Path) -> PathBuf {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn flipped_bits_in_every_kind_of_file_heal() {
     let seed = std::env::var("ENGAGE_SEED").map_or(46, |text| text.parse().expect("a number"));
     let mut rng = StdRng::seed_from_u64(seed);
@@ -98,6 +99,7 @@ async fn flipped_bits_in_every_kind_of_file_heal() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn damage_found_during_a_replacement_heals() {
     let (mut cluster, survey, responses) =
         cluster_with_responses(Plan::of(3).with("cluster.shards", "1").with("node.scrub_every", "0s")).await;

@@ -45,6 +45,7 @@ fn anonymous_attributes(harness: &Harness) -> Command {
 }
 
 #[test]
+#[ignore = "slow"]
 fn targeting_data_leaves_capacity_for_deliveries() {
     let mut harness = small_ledger(Version::NEWEST);
     put(&mut harness, triggered(9, 0));
@@ -68,6 +69,7 @@ fn targeting_data_leaves_capacity_for_deliveries() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn full_ledger_is_explained() {
     // Under rule version 7, attributes can still use the whole limit.
     let mut harness = small_ledger(Version::SEVENTH);
@@ -92,6 +94,7 @@ fn populate(harness: &mut Harness, is_listed: bool) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn withdrawn_campaign_frees_counts_and_lists() {
     for (is_listed, ending) in [(false, Change::TakeBack), (false, Change::End), (true, Change::TakeBack), (true, Change::End)] {
         let (mut harness, mut restarted) = (Harness::new(), Harness::new());

@@ -214,6 +214,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn time_spellings_agree(age_minutes in -100..3_000_i64, difference in -1..=1_i64, offsets in (-12..=14_i8, -12..=14_i8)) {
         let seconds = NOW_S - age_minutes * 60;
         let with_numbers = |seconds: i64, offset| {

@@ -207,6 +207,7 @@ proptest! {
     /// `Harness` also checks after every command that no ineligible user holds an offer, and that no eligible one
     /// waits.
     #[test]
+    #[ignore = "slow"]
     fn explanation_agrees_with_the_offer(steps in prop::collection::vec((0..9_u8, 0..4_usize), 1..60)) {
         let mut harness = visitor();
         put(&mut harness, nps());

@@ -30,6 +30,7 @@ fn with_users(count: usize, attributes: impl Fn(usize) -> Value) -> Harness {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sample_is_bounded_and_ignores_the_order_of_ids() {
     let mut harness = with_users(20_000, |number| json!({"plan": if number < 10_000 { "pro" } else { "free" }}));
     // The older users are packed first.

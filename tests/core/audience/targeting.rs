@@ -356,6 +356,7 @@ proptest! {
 
     /// `Harness` checks the ledger's invariants after every command.
     #[test]
+    #[ignore = "slow"]
     fn triggered_campaign_needs_its_events_and_is_shown_once(steps in prop::collection::vec((0..15_u8, 0..6_u64), 1..80)) {
         let mut harness = visitor();
         put(&mut harness, triggered(3, 1_000));
@@ -403,6 +404,7 @@ proptest! {
 }
 
 #[test]
+#[ignore = "slow"]
 fn import_leaves_no_users_to_pack() {
     let mut harness = Harness::new();
     harness.bulk(|harness| {

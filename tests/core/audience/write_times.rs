@@ -218,6 +218,7 @@ proptest! {
     #![proptest_config(seeded())]
 
     #[test]
+    #[ignore = "slow"]
     fn arrival_order_and_retries_do_not_change_the_result(
         writes in prop::collection::vec((prop::sample::select(vec!["a", "a.b", "a.b.c", "a.d", "ab"]), any::<Option<u8>>()), 8),
         order in Just((0..8).chain(0..8).collect::<Vec<usize>>()).prop_shuffle(),

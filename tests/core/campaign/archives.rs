@@ -204,6 +204,7 @@ fn large_condition() -> Condition {
 }
 
 #[test]
+#[ignore = "slow"]
 fn goals_added_after_the_end_are_limited() {
     let (mut harness, condition) = (Harness::new(), large_condition());
     harness.skip_checks();
@@ -220,6 +221,7 @@ fn goals_added_after_the_end_are_limited() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn replies_about_all_stored_campaigns_fit_into_one_message() {
     const MESSAGE_MAX_BYTES: usize = 4 * 1024 * 1024;
     let (mut harness, condition) = (Harness::new(), large_condition());

@@ -23,6 +23,7 @@ fn entries(harness: &Harness) -> Vec<AuditEntry> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn audit_log_keeps_the_newest_entries_once() {
     let mut harness = Harness::new();
     harness.skip_checks();

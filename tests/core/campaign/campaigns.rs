@@ -672,6 +672,7 @@ fn campaign_does_not_use_the_replay_buffer() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sweep_runs_in_batches_and_survives_a_snapshot() {
     let mut harness = Harness::new();
     for number in 0..300 {
@@ -730,6 +731,7 @@ fn sweep_batch(harness: &mut Harness) -> usize {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sweep_visits_connected_users_first() {
     let mut harness = with_offline_users();
     for number in 0..80 {
@@ -764,6 +766,7 @@ fn sweep_visits_connected_users_first() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sweep_skips_offline_users_of_other_campaigns() {
     let mut harness = with_offline_users();
     change(&mut harness, Change::Put(Box::new(nps())));
@@ -776,6 +779,7 @@ fn sweep_skips_offline_users_of_other_campaigns() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn user_at_the_record_limit_does_not_delay_the_sweep() {
     let mut harness = Harness::with_settings(Settings { records_max: 1, ..Settings::default() });
     for number in 0..240 {

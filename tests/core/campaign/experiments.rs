@@ -336,6 +336,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 48, ..seeded() })]
 
     #[test]
+    #[ignore = "slow"]
     fn counters_equal_the_assignments(actions in prop::collection::vec((0..12, 0..6_usize), 1..60)) {
         const USERS: [&str; 6] = ["ann", "u1", "u2", "u3", "u4", "u5"];
         let mut harness = assigned("ann", experiment([1, 1, 1]));

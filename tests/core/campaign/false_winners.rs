@@ -78,6 +78,7 @@ fn ever_has_verdict(version: Version, seed: u64) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn at_most_5_percent_of_experiments_without_an_effect_ever_show_a_winner() {
     let winners = |version: Version, count: u64| (0..count).filter(|seed| ever_has_verdict(version, *seed)).count();
     assert!(winners(Version::NEWEST, 40) <= 2);

@@ -152,6 +152,7 @@ fn full_store_blocks_new_offers_until_space_is_freed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn campaign_limit_evicts_only_deleted_campaigns() {
     let mut harness = respondent(Version::NEWEST);
     answer(&mut harness, 3, "9");

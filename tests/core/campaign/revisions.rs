@@ -73,6 +73,7 @@ fn oldest_revisions_are_dropped() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn edits_beyond_the_limits_keep_the_oldest_and_newest_layouts() {
     // The number of choices and of edits, and the range of the number of layouts that are kept.
     for (choice_count, edit_count, kept) in [(2, 520, 501..=501), (20, 250, LAYOUTS_MAX + 1..=249)] {

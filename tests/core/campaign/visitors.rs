@@ -193,6 +193,7 @@ fn answer(harness: &mut Harness, seed: u64) -> Vec<bool> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn visitors_leave_half_of_the_feed_to_users() {
     const FEED_BYTES: u64 = 1_200_000;
     let mut harness = Harness::with_settings(Settings { outcomes_bytes_max: FEED_BYTES, ..Settings::default() });

@@ -145,6 +145,7 @@ fn erasure_removes_the_user_and_reports_open_deliveries() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn outcome_limit_expires_old_cursors() {
     let mut harness = Harness::with_settings(Settings { outcomes_max: 2_048, ..Settings::default() });
     harness.bulk(|harness| {

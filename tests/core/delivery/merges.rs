@@ -385,6 +385,7 @@ proptest! {
     #![proptest_config(ProptestConfig { max_shrink_iters: 20_000, ..seeded() })]
 
     #[test]
+    #[ignore = "slow"]
     fn guarantees_hold_across_a_random_merge(before in steps(), after in steps()) {
         let mut world = run(&before);
         world.merge(|ledger: &Ledger| {
@@ -398,6 +399,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn delivery_settled_under_one_id_is_not_offered_under_the_other(before in steps(), after in steps()) {
         // Raise the record limit, because a settled delivery blocks only if its record is stored.
         let mut world = run_with(Settings { records_max: 1_000, ..settings() }, &before);

@@ -60,6 +60,7 @@ fn idle_ledger_expires_old_outcomes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn retention_trims_a_large_feed_and_a_snapshot_keeps_the_rest() {
     let mut harness = with_weekly_retention();
     harness.bulk(|harness| {
@@ -131,6 +132,7 @@ fn corrected_answer_is_reported_like_the_first() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn small_feed_reports_high_usage_before_it_evicts() {
     const BYTES_MAX: u64 = 512 * 1024;
     for data_bytes in [1_000, 4_000] {

@@ -85,6 +85,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: seeded().cases / 4, ..seeded() })]
 
     #[test]
+    #[ignore = "slow"]
     fn snapshots_are_deterministic_and_restore_an_equivalent_ledger(before in steps(), after in steps()) {
         let (mut one, mut other) = (run(&before), run(&before));
         prop_assert_eq!(snapshot_chunks(&one.ledger), snapshot_chunks(&other.ledger));

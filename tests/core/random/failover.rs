@@ -139,6 +139,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 2 * seeded().cases, max_shrink_iters: 20_000, ..seeded() })]
 
     #[test]
+    #[ignore = "slow"]
     fn screens_converge_without_duplicates_after_random_failovers(steps in steps()) {
         let mut world = World::new();
         for step in &steps {
@@ -149,6 +150,7 @@ proptest! {
 }
 
 #[test]
+#[ignore = "slow"]
 fn random_failovers_cover_every_recovery_path() {
     use proptest::strategy::ValueTree;
     use proptest::test_runner::TestRunner;

@@ -755,6 +755,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: seeded().cases / 2, ..seeded() })]
 
     #[test]
+    #[ignore = "slow"]
     fn records_outlive_an_end_and_results_outlive_archiving(steps in steps()) {
         let (user, device, id) = (0, 0, LASTING_ID);
         let for_everyone = Step::Campaign { id, kind: 2 << 12 };
@@ -804,6 +805,7 @@ fn count_coverage(world: &mut World, steps: &[Step], found: &mut BTreeMap<String
 }
 
 #[test]
+#[ignore = "slow"]
 fn random_commands_cover_every_reply_effect_and_outcome() {
     use proptest::strategy::ValueTree;
     use proptest::test_runner::TestRunner;

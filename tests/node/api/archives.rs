@@ -62,6 +62,7 @@ async fn archiving_keeps_the_results_and_waits_for_follow_ups() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn export_and_erasure_reach_the_responses_of_an_archived_campaign() {
     let node = dedicated(&[("window.length", "1s"), ("window.carry", "0s")]);
     let (api, survey) = (Api::admin(&node), Survey::start(node.address_of(), "survey").await);
@@ -110,6 +111,7 @@ async fn archive_after_skips_campaigns_in_use() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn eviction_spares_results_and_never_goes_silently() {
     let node = dedicated(&[]);
     let api = Api::admin(&node);

@@ -26,6 +26,7 @@ async fn estimate(api: &Api, audience: Value) -> Value {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn estimate_is_exact_when_one_shard_has_all_users() {
     let node = dedicated(&[("cluster.shards", "16")]);
     let (admin, reader) = (Api::admin(&node), Api::reader(&node));

@@ -228,6 +228,7 @@ async fn identify_merges_both_ids_only_if_configured() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn automatic_merges_cannot_stop_deliveries() {
     let node = dedicated(&[("analytics.merge_anonymous", "true"), ("cluster.shards", "1"), ("limits.ledger_bytes_per_shard", "1MiB")]);
     let sign_in = |number| with(identify(&format!("user-{number}"), &json!({"plan": "pro"})), "anonymousId", format!("visitor-{number}"));

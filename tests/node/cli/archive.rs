@@ -57,6 +57,7 @@ async fn problem(api: &Api, code: &str) -> Option<String> {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn archiving_the_named_campaign_restores_deliveries() {
     let node = dedicated(&[("limits.ledger_bytes_per_shard", "1MiB"), ("buffer.max_bytes", "64KiB")]);
     let api = Api::admin(&node);

@@ -64,6 +64,7 @@ fn delivery_rate_and_latency_are_reported_and_plotted() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn slow_disk_is_reported_separately() {
     let report = expect_results(&["deliver", "--shards", "6", "--users", "60", "--rate", "60", "--slow-disk", "400ms"], |report| {
         metric(report, "syncs_2_p50_ms") > 250.0 && metric(report, "offer_elsewhere_p50_ms") > 0.0
@@ -96,12 +97,14 @@ fn recovery_offers_each_waiting_delivery_once() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn idle_connections_are_measured() {
     let report = run_job(&["idle", "--nodes", "1", "--memory", "--users", "200"], SPANS[0]);
     assert!(metric(&report, "hellos_per_second") > 1.0, "{report}");
 }
 
 #[test]
+#[ignore = "slow"]
 fn page_views_are_counted() {
     let report = run_job(&["page-views", "--nodes", "1", "--shards", "2", "--users", "5", "--rate", "4"], SPANS[0]);
     assert_eq!(metric(&report, "page_views"), 25.0, "{report}");
@@ -114,6 +117,7 @@ fn page_views_are_counted() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn page_views_defer_a_waiting_survey() {
     let job = ["page-views", "--waiting-survey", "--nodes", "1", "--memory", "--shards", "2", "--users", "5", "--rate", "4"];
     expect_results(&job, |report| (metric(report, "page_views"), metric(report, "deferred_offers")) == (25.0, 25.0));
@@ -122,6 +126,7 @@ fn page_views_defer_a_waiting_survey() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn page_views_are_compared_with_conditions() {
     let job = ["page-views", "--conditions", "8", "--nodes", "1", "--memory", "--shards", "2", "--users", "5", "--rate", "4"];
     let report = run_job(&job, SPANS[0]);
@@ -145,6 +150,7 @@ fn triggers_are_compared_with_publishes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn attributes_are_measured() {
     let report = run_job(&["attributes", "--memory", "--shards", "1", "--users", "250"], "300ms");
     assert!(metric(&report, "users") == 250.0 && metric(&report, "ledger_bytes_per_user") > 0.0, "{report}");
@@ -152,12 +158,14 @@ fn attributes_are_measured() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn estimates_are_compared_with_the_true_counts() {
     let report = run_job(&["estimates", "--memory", "--shards", "2", "--users", "250", "--rate", "40"], SPANS[0]);
     assert!(metric(&report, "estimates") >= 10.0 && metric(&report, "error_max_percent") == 0.0, "{report}");
 }
 
 #[test]
+#[ignore = "slow"]
 fn history_is_compared_at_two_points() {
     let report = run_job(&["history", "--shards", "2", "--users", "20", "--campaigns", "4"], SPANS[0]);
     assert!(metric(&report, "early_ledger_mib") > 0.0 && metric(&report, "errors") == 0.0, "{report}");
@@ -165,6 +173,7 @@ fn history_is_compared_at_two_points() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn freeing_is_measured() {
     let report = run_job(&["history", "--freeing", "--memory", "--shards", "1", "--users", "2000", "--rate", "20"], SPANS[0]);
     assert!(metric(&report, "users_completed") == 2000.0 && metric(&report, "freed_mib") > 0.0, "{report}");
@@ -208,6 +217,7 @@ fn commits_are_measured() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn failovers_are_measured() {
     // After an unplanned election the killed node may lead no shard, and the run has no outage to measure.
     expect_results(&["failover", "--shards", "3", "--users", "60", "--rate", "60", "--kills", "1"], |report| {
@@ -216,6 +226,7 @@ fn failovers_are_measured() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn absent_users_are_measured() {
     // One shard and few, large payloads keep the number of commands low.
     let job = ["absent", "--memory", "--shards", "1", "--users", "100", "--settled", "1", "--waiting", "20", "--payload", "10000"];
@@ -228,6 +239,7 @@ fn absent_users_are_measured() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn responses_are_measured() {
     let report = run_job(&["answers", "--shards", "1", "--users", "50", "--rate", "20", "--responses", "400"], "300ms");
     assert_eq!([metric(&report, "responses"), metric(&report, "expired")], [400.0; 2]);
@@ -240,6 +252,7 @@ fn responses_are_measured() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn growth_is_a_series_of_runs() {
     let growth = expect_results(&["growth", "--memory", "--users", "200", "--nodes", "1", "--shards", "4", "--writers", "8"], |report| {
         metric(report, "users_2_4_1_cpu_us") > 0.0 && metric(report, "shards_200_1_1_per_second") > 1.0

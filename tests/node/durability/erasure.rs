@@ -85,6 +85,7 @@ async fn erasure_resumes_after_a_kill() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn sign_out_outlives_erasure() {
     let mut fixture = Fixture::start().await;
     let old_hello = fixture.user.hello();

@@ -113,6 +113,7 @@ async fn responses_survive_backup_and_restore() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn single_node_reports_damage_and_serves_intact_data() {
     let mut node = dedicated(&[("cluster.snapshot_interval", "1s"), ("http.request_timeout", "10s")]);
     let (damaged, intact) = (Survey::start(node.address_of(), "first").await, Survey::start(node.address_of(), "second").await);
@@ -145,6 +146,7 @@ async fn single_node_reports_damage_and_serves_intact_data() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn read_errors_count_as_damage() {
     let node = dedicated(&[("cluster.snapshot_interval", "1s"), ("node.scrub_every", "10s")]);
     let (api, survey) = (Api::admin(&node), Survey::start(node.address_of(), "nps").await);

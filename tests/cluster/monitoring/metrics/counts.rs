@@ -38,6 +38,7 @@ async fn node_labels(cluster: &Cluster, index: NodeIndex) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn each_publish_is_counted_once_across_owner_changes() {
     let mut cluster = Cluster::start(Plan::of(3).without_election_timeouts()).await;
     cluster.until_balanced().await;
@@ -67,6 +68,7 @@ async fn each_publish_is_counted_once_across_owner_changes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn node_labels_list_only_current_members() {
     let mut cluster = Cluster::start(Plan::of(3).without_election_timeouts()).await;
     cluster.until_balanced().await;

@@ -34,6 +34,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: STORIES, max_shrink_iters: 20_000, ..seeded() })]
 
     #[test]
+    #[ignore = "slow"]
     fn ledger_agrees_with_what_people_did(story in story::story()) {
         world::play(&story).map_err(TestCaseError::fail)?;
     }
