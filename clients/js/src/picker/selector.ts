@@ -71,7 +71,7 @@ function warningFor(element: Element, selector: string): string | undefined {
 export function describe(element: Element): Description {
   try {
     const selector = generate(element);
-    const isUsable = selector.length <= SELECTOR_LENGTH_MAX && chooseTarget(selector) === element;
+    const isUsable = selector.length <= SELECTOR_LENGTH_MAX && chooseTarget({ target: selector }) === element;
     if (isUsable) return { selector, warning: warningFor(element, selector) };
   } catch {
     // `finder` throws if no selector is unique.

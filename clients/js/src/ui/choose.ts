@@ -1,6 +1,8 @@
 /**
  * Chooses the element that a tour stop points at, among all that match its selector.
  */
+import { hasLabel } from "./label.ts";
+import type { Stop } from "./payload.ts";
 import { reachOf, visibleBox } from "./sight.ts";
 import { findAll, isRendered } from "./target.ts";
 
@@ -10,13 +12,22 @@ const CANDIDATES_MAX = 50;
 /** After this many scrolls that revealed nothing, a stop waits for a visible target and leaves the page alone. */
 const FAILURES_MAX = 3;
 
+/** How a stop names its target. */
+export type Locator = Pick<Stop, "target" | "label">;
+
+/** Returns the elements that a stop can mean. `label` decides only if several match the selector. */
+export function findMatches({ target, label }: Locator): Element[] {
+  const matches = typeof target === "string" ? findAll(target) : [];
+  return label && matches.length > 1 ? matches.filter(hasLabel(label)) : matches;
+}
+
 /**
  * Returns the match that the user can see, or else the first that scrolling can reveal. `current` stays the target
  * while it is as reachable as any other, so that scrolling through a list does not move the stop. `failed` lists the
  * matches that scrolling did not reveal.
  */
-export function chooseTarget(selector: string, current?: Element, failed: readonly Element[] = []): Element | undefined {
-  const matches = findAll(selector);
+export function chooseTarget(locator: Locator, current?: Element, failed: readonly Element[] = []): Element | undefined {
+  const matches = findMatches(locator);
   const kept = current && matches.includes(current) && isRendered(current) && !failed.includes(current) ? [current] : [];
   if (kept[0] && reachOf(kept[0]) === 2) return current;
   const candidates = [...kept];

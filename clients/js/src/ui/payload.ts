@@ -107,22 +107,36 @@ export interface Survey extends Common {
   readonly thanks?: Texts;
 }
 
+export type Side = "top" | "bottom" | "left" | "right";
+
 export interface Stop {
   readonly title: Texts;
   readonly text?: Texts;
   readonly image?: Image;
   readonly target?: string;
+  /** If several elements match `target`, only the one with this text or accessible name counts. */
+  readonly label?: Texts;
+  /** The side of the target on which the card goes, if it fits. */
+  readonly side?: Side;
   readonly where?: string;
   /** The page that Next opens for this stop. */
   readonly href?: string;
   /** The stop is skipped if its target is missing. */
   readonly optional?: boolean;
+  /** Overrides the tour's value. */
+  readonly if_missing?: "wait" | "show";
   readonly advance?: "button" | "click";
+  /** The stop advances when the page tracks this event. */
+  readonly event?: string;
 }
 
 export interface Tour extends Common {
   readonly kind: "tour";
   readonly stops: readonly Stop[];
+  /** With `show`, a started tour stays on screen if a stop cannot appear. */
+  readonly if_missing?: "wait" | "show";
+  /** Adds `$stops` to the acks. */
+  readonly record_stops?: boolean;
 }
 
 export interface ChecklistItem {
@@ -140,6 +154,8 @@ export interface ChecklistItem {
 export interface Checklist extends Common {
   readonly kind: "engage.checklist";
   readonly items: readonly ChecklistItem[];
+  /** Defaults to the start of the reading direction. */
+  readonly side?: "left" | "right";
   readonly thanks?: Texts;
 }
 

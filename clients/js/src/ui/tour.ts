@@ -75,11 +75,11 @@ export function createTour(stage: Stage): View {
   /** In what a stop can stand now, and beside what. */
   const spotOf = (path: string, index: number): readonly [spot?: Element, beside?: Element] => {
     if (!isOn(path, index)) return [];
-    const { target: selector } = payload().stops[index] as Stop;
+    const wanted = payload().stops[index] as Stop;
     const isCurrent = index === at;
-    const beside = typeof selector === "string" ? chooseTarget(selector, isCurrent ? target : undefined, isCurrent ? failed : []) : undefined;
+    const beside = chooseTarget(wanted, isCurrent ? target : undefined, isCurrent ? failed : []);
     const modal = openModal();
-    if ((selector && !beside) || (modal && !closest(beside, (one) => one === modal))) return [];
+    if ((wanted.target && !beside) || (modal && !closest(beside, (one) => one === modal))) return [];
     // A dialog that isn't modal, or doesn't say so, may close by a click outside of it.
     return [modal ?? closest(beside, (one) => one.matches("[role$=dialog]")) ?? document.documentElement, beside];
   };
@@ -277,7 +277,7 @@ export function createTour(stage: Stage): View {
     missingStep(path) {
       const { target: selector, optional, href } = stop();
       // A stop that has appeared, or that only waits for a modal dialog to close, is not missing.
-      const isAbsent = path !== false && !wasFocused && selector && typeof selector === "string" && isStopOn(payload(), at, path) && !chooseTarget(selector, undefined, failed);
+      const isAbsent = path !== false && !wasFocused && selector && typeof selector === "string" && isStopOn(payload(), at, path) && !chooseTarget(stop(), undefined, failed);
       absentAt = isAbsent ? absentAt || performance.now() : 0;
       const absentMs = absentAt && performance.now() - absentAt;
       // The page that `href` names may still be loading.

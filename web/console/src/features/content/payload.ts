@@ -124,6 +124,7 @@ export interface Stop {
   text?: Texts;
   image?: Image;
   target?: string;
+  label?: Texts;
   where?: string;
   href?: string;
   optional?: boolean;
