@@ -15,7 +15,8 @@ use crate::ledger::responses::import::Collector;
 #[serde(remote = "Self")]
 pub(crate) struct Collection {
     pub is_full: bool,
-    /// The numbers of the campaigns that have stored a response. An app may send data for any engagement.
+    /// The numbers of the campaigns that have stored a response, and of the tours that record their stops. An app may
+    /// send data for any engagement.
     answered: BTreeSet<u64>,
     /// Whether the store is too full for the responses of visitors.
     #[serde(default)]

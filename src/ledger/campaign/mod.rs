@@ -236,8 +236,14 @@ impl Campaign {
         self.spec().engagement.show_on.clone().or_else(|| self.is_tour().then(web_only))
     }
 
-    fn is_tour(&self) -> bool {
+    pub(crate) fn is_tour(&self) -> bool {
         serde_json::from_slice::<serde_json::Value>(&self.spec().engagement.payload.0).is_ok_and(|payload| payload["kind"] == "tour")
+    }
+
+    /// Returns whether the campaign or one of its variants is a tour that records its stops.
+    pub(crate) fn records_stops(&self) -> bool {
+        let mut payloads = self.spec().payloads().filter_map(|payload| serde_json::from_slice::<serde_json::Value>(&payload.0).ok());
+        payloads.any(|payload| payload["kind"] == "tour" && payload["record_stops"] == true)
     }
 
     /// Returns the trigger, if any.

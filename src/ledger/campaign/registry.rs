@@ -256,6 +256,7 @@ impl Campaigns {
             self.record_arrival(campaign.number);
         }
         self.meta.last_campaign_number = self.meta.last_campaign_number.max(campaign.number);
+        let collecting = (moment.version.expects_recorded_stops() && campaign.records_stops()).then_some(campaign.number);
         let known = self.by_id.get_mut(campaign.id());
         let rank = |campaign: &Campaign| (campaign.number, campaign.edition);
         match known {
@@ -275,6 +276,9 @@ impl Campaigns {
                 self.has_withdrawn |= moment.version.frees_campaign_records() && !snapshot.campaign.keeps_user_state();
                 self.insert(snapshot);
             }
+        }
+        if let Some(number) = collecting {
+            self.record_response(number);
         }
         self.recompute_derived();
         self.start_sweep();

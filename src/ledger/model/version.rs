@@ -39,8 +39,10 @@ impl Version {
     pub const TENTH: Version = Version(10);
     /// Rule version 11: answers that finish no step survive a reconnect and a merge, and deletions are exact.
     pub(crate) const ELEVENTH: Version = Version(11);
+    /// Rule version 12: a full response store blocks a tour that records its stops.
+    pub(crate) const TWELFTH: Version = Version(12);
     /// The newest rule version that this build supports.
-    pub const NEWEST: Version = Version::ELEVENTH;
+    pub const NEWEST: Version = Version::TWELFTH;
 }
 
 // Rule version 1 only. Later versions replace these behaviours.
@@ -750,6 +752,14 @@ impl Version {
     /// Data that did not advance the step counts as progress for a device that reconnects, and in a merge per device.
     pub(crate) fn data_counts_as_progress(self) -> bool {
         self >= Version::ELEVENTH
+    }
+}
+
+// Rule version 12 and later.
+impl Version {
+    /// A tour with `record_stops` collects responses as soon as it is saved, instead of from its first response.
+    pub(crate) fn expects_recorded_stops(self) -> bool {
+        self >= Version::TWELFTH
     }
 }
 

@@ -9,7 +9,8 @@
 //! - [`query`] defines the reads of a shard's store.
 //! - [`questions`] reads a payload's questions, and [`layouts`] keeps them across edits.
 //! - [`pairing`] and [`question_map`] relate the answers of all revisions, [`filter`] selects responses, and [`summary`]
-//!   counts them. `rule_checks` compares conditions with the possible answers, and `topics` sorts comments.
+//!   counts them. `rule_checks` compares conditions with the possible answers, `stops` counts a tour's stops, and
+//!   `topics` sorts comments.
 
 pub mod deletion;
 pub mod import;
@@ -20,6 +21,7 @@ pub mod pairing;
 pub mod question_map;
 pub mod filter;
 mod rule_checks;
+pub(crate) mod stops;
 pub mod summary;
 pub(crate) mod topics;
 mod json;

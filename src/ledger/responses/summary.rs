@@ -15,6 +15,7 @@ use super::json::{self, Text};
 use super::query::TimeRange;
 use super::question_map::{Answered, Origin, QuestionMap};
 use super::questions::{Answer, QuestionKind, first_unanswered, is_language};
+use super::stops::RecordedStops;
 use super::topics::BY_TOPIC;
 use crate::ledger::model::{LedgerTime, State};
 
@@ -148,7 +149,7 @@ pub struct GroupKey {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GroupTally {
     pub responses: u64,
-    /// Indexed like [`QuestionMap::questions`]. May be shorter.
+    /// Indexed like [`QuestionMap::questions`]. May be shorter. For a tour, it has the counts of the stops.
     pub questions: Vec<QuestionTally>,
 }
 
@@ -244,8 +245,13 @@ impl Tally {
             _ if spec.is_by_client_data() => or_missing(spec.valid_values(&data, &answers)),
             by => group_values(by.and_then(|name| json::field(if is_by_language { &data } else { &attributes }, name))),
         };
+        let stops = if spec.map.questions.is_empty() { RecordedStops::read(record) } else { None };
         for value in values {
-            self.groups.entry(GroupKey { period, value }).or_default().count(&answers);
+            let group = self.groups.entry(GroupKey { period, value }).or_default();
+            group.count(&answers);
+            if let Some(stops) = &stops {
+                stops.count(record, group);
+            }
         }
     }
 
@@ -390,7 +396,7 @@ fn group_values(value: Option<&RawValue>) -> Vec<Option<String>> {
 }
 
 /// Returns the element at `index`, growing the list if necessary.
-fn slot<T: Default>(list: &mut Vec<T>, index: usize) -> &mut T {
+pub(super) fn slot<T: Default>(list: &mut Vec<T>, index: usize) -> &mut T {
     if list.len() <= index {
         list.resize_with(index + 1, T::default);
     }

@@ -7,15 +7,15 @@ use serde_json::Value;
 use super::BuiltInView;
 use super::object::{Faults, Flag, Length, PayloadObject};
 use crate::ledger::model::engagement::CHECKLIST_KIND;
-use crate::ledger::model::ids::EventName;
 
 pub(super) const FIELDS: &[&str] =
-    &["kind", "title", "text", "lang", "where", "except", "delay", "closable", "items", "thanks", "theme", "format"];
+    &["kind", "title", "text", "lang", "where", "except", "delay", "closable", "side", "items", "thanks", "theme", "format"];
 const ITEM_FIELDS: &[&str] = &["id", "text", "href", "request", "event", "done"];
 
 pub(super) fn read(checklist: &PayloadObject<'_>, link_schemes: &[String], faults: &mut Faults) -> BuiltInView {
     checklist.check_common(faults);
     checklist.is("closable", Flag::On, faults);
+    checklist.word("side", &["left", "right"], faults);
     checklist.texts("thanks", Length::Text, faults);
     checklist.require(&["items"], faults);
     let mut ids = BTreeSet::new();
@@ -28,9 +28,7 @@ pub(super) fn read(checklist: &PayloadObject<'_>, link_schemes: &[String], fault
         item.texts("text", Length::Title, faults);
         item.href(link_schemes, faults);
         item.request(faults);
-        if let Some(Err(error)) = item.string("event", faults).map(EventName::parse) {
-            item.reject("event", format!("is not a valid event name: {error}"), faults);
-        }
+        item.event(faults);
         if item.string("done", faults).is_some_and(|done| !is_done_value(done)) {
             item.reject("done", "must be one placeholder; hint: \"{{has_team}}\", with `has_team` in `personalize`", faults);
         }

@@ -24,6 +24,7 @@ pub(crate) use appearance::theme_faults;
 pub(crate) use checklist::checklist_items;
 use object::{Faults, PayloadObject};
 pub use pages::unmatchable;
+pub(crate) use pages::unopenable;
 
 /// A problem that prevents the views from rendering a payload as intended.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 use crate::ledger::responses::questions::is_language;
 
 use super::Fault;
-use crate::ledger::model::ids::EngagementId;
+use crate::ledger::model::ids::{EngagementId, EventName};
 use crate::protocol::{integers, links};
 
 /// Maximum number of problems reported per payload.
@@ -217,6 +217,13 @@ impl<'a> PayloadObject<'a> {
     pub(super) fn request(&self, faults: &mut Faults) {
         if let Some(Err(error)) = self.string("request", faults).map(EngagementId::parse) {
             self.reject("request", format!("is not a valid campaign ID: {error}"), faults);
+        }
+    }
+
+    /// Validates `event`, the event to wait for.
+    pub(super) fn event(&self, faults: &mut Faults) {
+        if let Some(Err(error)) = self.string("event", faults).map(EventName::parse) {
+            self.reject("event", format!("is not a valid event name: {error}"), faults);
         }
     }
 

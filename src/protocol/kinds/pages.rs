@@ -1,4 +1,5 @@
-//! Detects patterns in `where` and `except` that are valid but will not match the pages that their author means.
+//! Detects patterns in `where` and `except` that are valid but will not match the pages that their author means, and
+//! pages of a tour that Next cannot open.
 //!
 //! These are warnings, because released servers accept such patterns and a real path may look like one. The console
 //! applies the same rules, and both are tested against `where-cases.json`.
@@ -22,6 +23,38 @@ pub fn unmatchable(payload: &Value) -> Vec<Fault> {
         }
     }
     faults.into()
+}
+
+/// Warns about each stop of a valid tour whose page has a wildcard and no `href`, unless the user is already there or
+/// the app leads there.
+pub(crate) fn unopenable(payload: &Value) -> Vec<Fault> {
+    let mut faults = Faults::default();
+    let mut previous_page = payload["where"].as_str().unwrap_or("/*");
+    let mut is_reached_by_next = false;
+    for (index, stop) in payload["stops"].as_array().into_iter().flatten().enumerate() {
+        let (pattern, href) = (stop["where"].as_str(), stop["href"].as_str());
+        let is_elsewhere = pattern.is_some_and(|pattern| pattern.contains('*') && !covers(pattern, previous_page));
+        if is_reached_by_next && is_elsewhere && href.is_none() {
+            let must = "has a wildcard, so Next cannot open this page; hint: set the stop's `href`, or let the stop before it \
+                        advance with a click on a link to the page";
+            faults.add(format!("payload.stops[{index}].where"), must);
+        }
+        previous_page = pattern.or(href).unwrap_or(previous_page);
+        is_reached_by_next = stop["advance"] != "click" && stop["event"].is_null();
+    }
+    faults.into()
+}
+
+/// Whether `pattern` matches every page that `other` matches. A trailing slash is ignored, as in the views.
+fn covers(pattern: &str, other: &str) -> bool {
+    let bare = other.trim_end_matches('/');
+    let matches = |text: &str| {
+        let mut parts = pattern.split('*');
+        let (first, last) = (parts.next().unwrap_or_default(), parts.next_back().unwrap_or_default());
+        let middle = text.strip_prefix(first).and_then(|rest| rest.strip_suffix(last));
+        middle.and_then(|middle| parts.try_fold(middle, |rest, part| Some(rest.split_once(part)?.1))).is_some()
+    };
+    pattern == other || matches(bare) || matches(&format!("{bare}/")) && !other.ends_with('*')
 }
 
 fn mistake(pattern: &str) -> Option<&'static str> {
@@ -75,6 +108,30 @@ mod tests {
                 Some(words) => assert!(warnings.len() == 1 && warnings[0].must.contains(&words), "{pattern:?}: {warnings:?}"),
                 None => assert!(warnings.is_empty(), "{pattern:?}: {warnings:?}"),
             }
+        }
+    }
+
+    #[test]
+    fn next_cannot_open_a_wildcard_on_another_page() {
+        let record = json!({"where": "/pages/*/edit"});
+        for (first, second, is_warned) in [
+            (json!({}), record.clone(), true),
+            (json!({"where": "/pages"}), record.clone(), true),
+            (json!({"where": "/pages/*"}), record.clone(), true),
+            (json!({}), json!({"where": "/*/*"}), true),
+            (json!({}), json!({"where": "/*"}), false),
+            (json!({}), json!({"where": "/pages"}), false),
+            (json!({}), json!({"where": "/pages/*/edit", "href": "/pages/new/edit"}), false),
+            (json!({"advance": "click"}), record.clone(), false),
+            (json!({"event": "page_created"}), record.clone(), false),
+            (record.clone(), record.clone(), false),
+            (json!({"href": "/pages/1/edit"}), record.clone(), false),
+            (json!({"where": "/pages"}), json!({"where": "/pages/*"}), false),
+            (record.clone(), json!({"where": "/pages/*"}), false),
+        ] {
+            let warnings = unopenable(&json!({"kind": "tour", "stops": [first, second]}));
+            let fields: Vec<&str> = warnings.iter().map(|fault| fault.field.as_str()).collect();
+            assert_eq!(fields, Vec::from_iter(is_warned.then_some("payload.stops[1].where")), "{first} then {second}");
         }
     }
 

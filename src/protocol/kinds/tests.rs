@@ -70,6 +70,26 @@ fn stop_can_name_its_page_and_be_optional() {
 }
 
 #[test]
+fn stop_options_are_validated() {
+    let stop = json!({"title": "A", "target": "a", "label": {"en": "Reports"}, "side": "left", "if_missing": "wait", "event": "saved"});
+    view_of(&json!({"kind": "tour", "if_missing": "show", "record_stops": true, "stops": [stop]}));
+    for (name, value, field) in [
+        ("label", json!(""), "label"),
+        ("side", json!("start"), "side"),
+        ("if_missing", json!("skip"), "if_missing"),
+        ("event", json!(""), "event"),
+        ("advance", json!("click"), "event"),
+    ] {
+        let mut stop = stop.clone();
+        stop[name] = value;
+        assert_eq!(fields(&json!({"kind": "tour", "stops": [stop]})), [format!("payload.stops[0].{field}")]);
+    }
+    let tour = json!({"kind": "tour", "if_missing": true, "record_stops": "yes", "stops": [{"title": "A"}]});
+    assert_eq!(fields(&tour), ["payload.record_stops", "payload.if_missing"]);
+    assert_eq!(fields(&json!({"kind": "engage.checklist", "side": "top", "items": [{"id": "a", "text": "A"}]})), ["payload.side"]);
+}
+
+#[test]
 fn push_requires_top_slot() {
     view_of(&json!({"kind": "banner", "title": "A", "push": true}));
     view_of(&json!({"kind": "toast", "title": "A", "slot": "top", "push": true}));

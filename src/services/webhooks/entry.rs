@@ -7,6 +7,7 @@ use crate::ledger::model::effect::PersonalValues;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::personalize;
+use crate::ledger::responses::stops::STOPS_ANSWER;
 use crate::protocol::kinds::words::{choice_label, items, plain, translate};
 use crate::protocol::kinds::{PAGE_ANSWER, checklist_items, is_built_in};
 
@@ -91,6 +92,7 @@ fn label_answers(mut data: Map<String, Value>, payload: &Value, button: Option<S
         answers.push(("Button".to_owned(), text));
     }
     data.remove("$lang");
+    data.remove(STOPS_ANSWER);
     answers.extend(data.remove(PAGE_ANSWER).map(|page| ("Page".to_owned(), plain(&page))));
     answers.extend(data.into_iter().map(|(key, value)| (key, plain(&value))));
     answers

@@ -1,5 +1,8 @@
 //! The stored form of a webhook. It is JSON so that later versions can add fields.
 
+use std::collections::BTreeMap;
+
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
 use super::answers::AnswerReader;
@@ -9,6 +12,7 @@ use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::time::Millis;
 use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind};
 use crate::ledger::responses::filter::ANSWER_PREFIX;
+use crate::ledger::responses::stops::STOPS_ANSWER;
 use crate::ledger::targeting::attributes::Value;
 use crate::ledger::targeting::condition::{Condition, Inputs};
 use crate::protocol::api::cursor::Cursor;
@@ -209,11 +213,12 @@ impl Hook {
 
     /// Returns whether to post an outcome if its response stays idle.
     pub(super) fn selects_unfinished(&self, outcome: &Outcome, reader: &AnswerReader) -> bool {
-        outcome.what == OutcomeKind::Step && outcome.data.is_some() && !outcome.is_anonymous && self.meets_condition(outcome, reader)
+        outcome.what == OutcomeKind::Step && has_answers(outcome) && !outcome.is_anonymous && self.meets_condition(outcome, reader)
     }
 
     fn meets_condition(&self, outcome: &Outcome, reader: &AnswerReader) -> bool {
-        self.condition.as_ref().is_none_or(|condition| outcome.data.is_some() && answers_match(condition, outcome, reader))
+        let has_data = || if self.format.is_some() { has_answers(outcome) } else { outcome.data.is_some() };
+        self.condition.as_ref().is_none_or(|condition| has_data() && answers_match(condition, outcome, reader))
     }
 }
 
@@ -221,9 +226,16 @@ impl Hook {
 pub(super) fn is_finished_response(outcome: &Outcome) -> bool {
     match outcome.what {
         OutcomeKind::Completed => true,
-        OutcomeKind::Dismissed | OutcomeKind::Expired | OutcomeKind::Late => outcome.data.is_some(),
+        OutcomeKind::Dismissed | OutcomeKind::Expired | OutcomeKind::Late => has_answers(outcome),
         _ => false,
     }
+}
+
+/// The recorded stops of a tour are no answers.
+fn has_answers(outcome: &Outcome) -> bool {
+    let has_only_stops =
+        |data: &[u8]| serde_json::from_slice::<BTreeMap<String, IgnoredAny>>(data).is_ok_and(|fields| fields.keys().eq([STOPS_ANSWER]));
+    outcome.data.as_ref().is_some_and(|data| !has_only_stops(&data.0))
 }
 
 fn answers_match(condition: &Condition, outcome: &Outcome, reader: &AnswerReader) -> bool {

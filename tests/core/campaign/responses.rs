@@ -15,7 +15,7 @@ use engage::ledger::outcomes::outcome::{Outcome, OutcomeKind};
 use engage::ledger::responses::{Cause, Response, ResponseChange, ResponseKey, ResponseRecord};
 use engage::ledger::{Command, Reply};
 
-use crate::campaign::campaigns::{nps, put};
+use crate::campaign::campaigns::{edited, nps, put};
 use crate::delivery::merges::{merge, merge_between, step, user};
 use crate::formats::snapshots::{restored, snapshot_chunks};
 use crate::harness::*;
@@ -149,6 +149,20 @@ fn full_store_blocks_new_offers_until_space_is_freed() {
 
     harness.apply(Command::ResponseStore { is_full: false });
     assert_eq!(harness.advance(1_000), ["laptop: offer nps #1 step 1/3"]);
+}
+
+#[test]
+fn full_store_blocks_a_tour_that_records_its_stops() {
+    let (recording, plain) = (r#"{"kind":"tour","record_stops":true}"#, r#"{"kind":"tour"}"#);
+    for (version, payload, is_blocked) in
+        [(Version::NEWEST, recording, true), (Version::NEWEST, plain, false), (Version(11), recording, false)]
+    {
+        let mut harness = Harness::with_version(version, Settings::default());
+        harness.apply(Command::ResponseStore { is_full: true });
+        put(&mut harness, edited(payload, 1));
+        reload(&mut harness);
+        assert_eq!(harness.attach("phone") == ["phone: caught up"], is_blocked, "{payload} under {version:?}");
+    }
 }
 
 #[test]

@@ -49,6 +49,7 @@ async fn items_that_cannot_be_ticked_warn() {
     let (campaign, automatic, requestable) = (start_survey().await, start_survey().await, start_survey().await);
     let mut spec = requestable.spec(1);
     spec["on_request"] = json!("once");
+    spec["audience"]["tags"]["survey"] = json!([campaign.id, requestable.id]);
     requestable.put(&spec).await.ok(200);
     let items = json!([
         {"id": "a", "text": "A", "done": "{{has_team}}"},
@@ -61,6 +62,27 @@ async fn items_that_cannot_be_ticked_warn() {
         assert!(warnings.contains(expected), "{warnings}");
     }
     assert!(!warnings.contains("items[1]"), "{warnings}");
+}
+
+#[tokio::test]
+async fn item_warns_if_its_campaign_has_a_narrower_audience() {
+    let (campaign, tour) = (start_survey().await, start_survey().await);
+    let (own, is_new) = (json!({"test": campaign.id}), json!({"signed_up": {"$newerThan": "7d"}}));
+    for (of_checklist, of_tour, is_warned) in [
+        (json!({"match": own}), json!({"match": own}), false),
+        (json!({"match": {"$and": [own, is_new]}}), json!({"match": own}), false),
+        (json!({"match": own}), json!({"match": {"$and": [own, is_new]}}), true),
+        (json!({"match": {"$or": [own, {"test": tour.id}]}}), json!({"match": own}), true),
+        (json!({"tags": {"survey": [campaign.id, tour.id]}}), json!({"tags": {"survey": [tour.id]}}), true),
+    ] {
+        let mut spec = tour.spec(1);
+        (spec["on_request"], spec["audience"]) = (json!("once"), of_tour.clone());
+        tour.put(&spec).await.ok(200);
+        let payload = checklist(&json!([{"id": "tour", "text": "Take the tour", "request": tour.id}]));
+        let warnings =
+            campaign.put(&json!({"engagement": {"payload": payload}, "audience": of_checklist})).await.ok(200)["warnings"].take();
+        assert_eq!(warnings.to_string().contains("narrower"), is_warned, "{of_checklist} opens {of_tour}: {warnings}");
+    }
 }
 
 #[tokio::test]

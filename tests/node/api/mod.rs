@@ -30,6 +30,7 @@ mod span_export;
 mod summary;
 mod targeting;
 mod topics;
+mod tours;
 mod triggers;
 mod users;
 mod webhook_chat;

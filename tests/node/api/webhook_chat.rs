@@ -98,6 +98,21 @@ async fn slack_skips_a_rejected_message_and_batches_matching_answers() {
 }
 
 #[tokio::test]
+async fn recorded_stops_are_no_answers() {
+    let (api, channel, path) = (Api::admin(common()), Channel::start().await, format!("/v1/webhooks/{}", fresh("hook")));
+    let tour = super::tours::start_tour().await;
+    put(&api, &path, &json!({"url": channel.url, "format": "slack", "campaigns": [tour.id]})).await.ok(200);
+    let (mut device, offer) = tour.offer_to(&tour.user(&fresh("ann"))).await;
+    device.ack_with_data(&offer, 1, &json!({"$stops": ["seen"]})).await;
+    device.dismiss(&offer).await;
+    let bob = tour.user(&fresh("bob"));
+    tour.respond(&bob, 2, &json!({"$stops": ["seen", "missing"]})).await;
+    let message = channel.accept().await;
+    assert_eq!(message["blocks"][0]["text"]["text"], format!("{} · completed · {}", tour.id, bob.id));
+    assert_eq!(api.delete(&path).await.status, 204);
+}
+
+#[tokio::test]
 async fn visitor_cannot_write_own_lines() {
     let (node, channel) = (dedicated(&[("visitors.enabled", "true")]), Channel::start().await);
     let api = Api::admin(&node);

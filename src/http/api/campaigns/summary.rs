@@ -9,6 +9,7 @@ use utoipa::ToSchema;
 
 use crate::ledger::responses::filter::ANSWER_PREFIX;
 use crate::ledger::responses::question_map::MappedQuestion;
+use crate::ledger::responses::stops::{StopCounts, TourCounts};
 use crate::ledger::responses::summary::{GroupKey, GroupTally, Interval, Progress, QuestionTally, Tally};
 use crate::services::campaigns::{Campaigns, VALUES_MAX};
 
@@ -58,6 +59,35 @@ pub struct SummaryGroup {
     /// with buttons has the one question `button`. If a later question has the same ID with another scale, type or text,
     /// the earlier one is `<id>@<revision>`.
     pub questions: BTreeMap<String, QuestionSummary>,
+    /// Present for a tour.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub tour: Option<TourSummary>,
+}
+
+/// The responses that a tour has stored with `record_stops`.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct TourSummary {
+    /// Number of responses that these counts cover. A shard whose owner is older than 0.7.0 adds none.
+    pub users: u64,
+    pub completed: u64,
+    pub dismissed: u64,
+    /// One entry for each stop, in order.
+    pub stops: Vec<StopSummary>,
+}
+
+/// What happened at one stop of a tour.
+#[derive(Clone, Copy, Debug, Serialize, ToSchema)]
+pub struct StopSummary {
+    /// Users who saw the stop, at its target if it has one.
+    pub seen: u64,
+    /// Users for whom the target did not appear.
+    pub missing: u64,
+    /// Users who pressed Skip, or who passed an optional stop because its target was missing.
+    pub skipped: u64,
+    /// Deliveries that settled unfinished at this stop.
+    pub left: u64,
+    /// Open deliveries that are at this stop.
+    pub open: u64,
 }
 
 /// The answers to one question.
@@ -135,7 +165,8 @@ pub async fn summary(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reque
         tally.groups.entry(GroupKey::default()).or_default();
     }
     let expired_before = Some(campaigns.expired_before().await?.0).filter(|cutoff| *cutoff > campaign.created_at.0);
-    let body = json::line(&SummaryBody { omitted, expired_before, ..SummaryBody::new(&selection.map.questions, tally, interval) });
+    let stop_count = (campaign.is_tour() && questions.is_empty()).then_some(usize::from(campaign.spec().engagement.steps));
+    let body = json::line(&SummaryBody { omitted, expired_before, ..SummaryBody::new(questions, stop_count, tally, interval) });
     Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).content_type("application/json").body(body))
 }
 
@@ -156,7 +187,8 @@ fn read_grouping(query: &Query) -> Result<(Option<Interval>, Option<String>), Pr
 }
 
 impl SummaryBody {
-    fn new(questions: &[MappedQuestion], tally: Tally, interval: Option<Interval>) -> SummaryBody {
+    /// `stop_count` is `None` unless the campaign is a tour.
+    fn new(questions: &[MappedQuestion], stop_count: Option<usize>, tally: Tally, interval: Option<Interval>) -> SummaryBody {
         // A tally's lists end after the last question that has a count.
         let progress_of = |index: usize| tally.progress.get(index).copied().unwrap_or_default();
         let is_used = |index: usize| {
@@ -174,6 +206,7 @@ impl SummaryBody {
                 value: key.value.clone(),
                 responses: group.responses,
                 questions: reported.iter().map(summary).collect(),
+                tour: stop_count.map(|count| TourCounts::of(group, count).into()),
             }
         };
         let progress = reported.iter().map(|(index, question)| {
@@ -187,6 +220,13 @@ impl SummaryBody {
             omitted: None,
             expired_before: None,
         }
+    }
+}
+
+impl From<TourCounts> for TourSummary {
+    fn from(TourCounts { users, completed, dismissed, stops }: TourCounts) -> TourSummary {
+        let stop = |StopCounts { seen, missing, skipped, left, open }| StopSummary { seen, missing, skipped, left, open };
+        TourSummary { users, completed, dismissed, stops: stops.into_iter().map(stop).collect() }
     }
 }
 

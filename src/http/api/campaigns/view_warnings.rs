@@ -1,13 +1,13 @@
-//! Warns about the parts of a built-in view that cannot work: questions that nobody reaches, buttons and checklist
-//! items that cannot open their campaign, and options that harm a checklist.
+//! Warns about the parts of a built-in view that cannot work: questions and pages that nobody reaches, buttons and
+//! checklist items that cannot open their campaign, and options that harm a checklist.
 
 use std::collections::BTreeSet;
 
 use serde_json::Value;
 
 use crate::interfaces::ReadError;
-use crate::ledger::campaign::CampaignSpec;
 use crate::ledger::campaign::registry::CatalogScope;
+use crate::ledger::campaign::{Audience, CampaignSpec};
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::responses::questions::Question;
 use crate::protocol::kinds::{self, Fault};
@@ -16,6 +16,7 @@ use crate::services::campaigns::Campaigns;
 pub(super) async fn view_warnings(campaigns: &Campaigns, spec: &CampaignSpec) -> Result<Vec<Fault>, ReadError> {
     let mut faults = checklist_warnings(spec);
     faults.extend(payloads_of(spec).flat_map(|(path, payload)| unreachable_warnings(&path, payload)));
+    faults.extend(payloads_of(spec).flat_map(|(path, payload)| unopenable_warnings(&path, payload)));
     let requests = requests_of(spec);
     if requests.is_empty() {
         return Ok(faults);
@@ -28,11 +29,48 @@ pub(super) async fn view_warnings(campaigns: &Campaigns, spec: &CampaignSpec) ->
             Some(known) if known.options.on_request.is_none() => {
                 format!("names the campaign `{id}`, which users cannot request, so it opens nothing; hint: set its `on_request`")
             }
+            Some(known) if !std::ptr::eq(known, spec) && !includes_audience(known, spec) => format!(
+                "names the campaign `{id}`, whose audience may be narrower than this one, so it opens nothing for the other users; \
+                 hint: give both campaigns the same audience"
+            ),
             Some(_) => continue,
         };
         faults.push(Fault { field, must });
     }
     Ok(faults)
+}
+
+/// Returns whether everyone in the audience of `inner` is certainly in that of `outer`.
+fn includes_audience(outer: &CampaignSpec, inner: &CampaignSpec) -> bool {
+    let includes_users = match (&outer.audience, &inner.audience) {
+        (Audience::Everyone, _) => true,
+        (Audience::Tags(outer), Audience::Tags(inner)) => {
+            outer.iter().all(|(key, values)| inner.get(key).is_some_and(|own| own.is_subset(values)))
+        }
+        (Audience::Match(outer), Audience::Match(inner)) => {
+            let rules = |text: &str| required_rules(serde_json::from_str(text).unwrap_or_default());
+            let inner = rules(inner.text());
+            rules(outer.text()).iter().all(|rule| inner.contains(rule))
+        }
+        _ => false,
+    };
+    includes_users && (outer.options.is_for_visitors || !inner.options.is_for_visitors)
+}
+
+/// Returns the rules of a condition that must all hold.
+fn required_rules(condition: Value) -> Vec<(String, Value)> {
+    let Value::Object(rules) = condition else { return Vec::new() };
+    let flatten = |rule: (String, Value)| match rule {
+        (key, Value::Array(parts)) if key == "$and" => parts.into_iter().flat_map(required_rules).collect(),
+        rule => vec![rule],
+    };
+    rules.into_iter().flat_map(flatten).collect()
+}
+
+fn unopenable_warnings(path: &str, payload: &Payload) -> Vec<Fault> {
+    let payload: Value = serde_json::from_slice(&payload.0).unwrap_or_default();
+    let faults = if payload["kind"] == "tour" { kinds::unopenable(&payload) } else { Vec::new() };
+    faults.into_iter().map(|fault| Fault { field: format!("{path}.{}", fault.field), ..fault }).collect()
 }
 
 /// Returns each payload with the path of the engagement or variant that has it.
