@@ -9,7 +9,7 @@ export interface Requests {
   /** Defers a delivery or asks to resume it, unless that is already its state. */
   setDeferred(offer: OfferMessage, deferred: boolean, missing?: number): void;
   /** Asks to resume a delivery if it was deferred. Returns whether it must wait for a grant. */
-  askToResume(offer: OfferMessage): boolean;
+  askToResume(offer: OfferMessage, missing?: number): boolean;
   /** Returns whether the grant completes this page's current request to resume. */
   granted(grant: GrantMessage): boolean;
 }
@@ -21,7 +21,7 @@ export function createRequests(random: () => number, report: () => void): Reques
   const setDeferred = (offer: OfferMessage, deferred: boolean, missing?: number): void => {
     const key = keyOf(offer);
     const known = requests.get(key);
-    if (!offer.resume || (missing ? known?.missing === missing : !!known?.deferred === deferred)) return;
+    if (!offer.resume || (!!known?.deferred === deferred && (!missing || known?.missing === missing))) return;
     // The number is random because every tab of the device receives every grant.
     const request = Math.floor(random() * 2 ** 32);
     requests.set(key, { type: "defer", id: offer.id, window: offer.window, deferred, request, missing });
@@ -31,8 +31,8 @@ export function createRequests(random: () => number, report: () => void): Reques
   return {
     requests,
     setDeferred,
-    askToResume(offer) {
-      setDeferred(offer, false);
+    askToResume(offer, missing) {
+      setDeferred(offer, false, missing);
       return offer.resume === "after_grant" && requests.has(keyOf(offer));
     },
     granted(grant) {

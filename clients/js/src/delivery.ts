@@ -18,7 +18,7 @@ export interface Shower {
   stands(): void;
   defer(missing?: number): void;
   /** Returns whether the delivery may be shown now. */
-  resume(): boolean;
+  resume(missing?: number): boolean;
 }
 
 /** A delivery, and what its page knows and does beside. */
@@ -112,7 +112,7 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
     close: () => shower.left(),
     release: () => shower.left(true),
     defer: (reason?: { missing?: number }) => void (last || shower.defer(reason?.missing)),
-    resume: () => !!last || shower.resume(),
+    resume: (reason?: { missing?: number }) => !!last || shower.resume(reason?.missing),
     setVisible(visible) {
       if (visible !== isWaiting) return;
       isWaiting = !visible;

@@ -88,7 +88,7 @@ export const connect: Connect = (options) => {
   });
 
   /** Returns whether a delivery may be shown now. */
-  const resume = (offer: OfferMessage): boolean => !(askToResume(offer) && canDefer);
+  const resume = (offer: OfferMessage, missing?: number): boolean => !(askToResume(offer, missing) && canDefer);
 
   /** What comes into view, or is loaded, beside the window that has the focus is not in use. */
   const used = (): void => {
@@ -155,7 +155,7 @@ export const connect: Connect = (options) => {
         say,
         stands,
         defer: (missing) => void (screen.get(key) === shown && setDeferred(shown.offer() || message, true, missing)),
-        resume: () => screen.get(key) === shown && resume(shown.offer() || message),
+        resume: (missing) => screen.get(key) === shown && resume(shown.offer() || message, missing),
         left(isForNow) {
           const offer = isForNow && shown.offer();
           // What was released, and is dismissed all the same, does not come back.

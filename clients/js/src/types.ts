@@ -296,6 +296,8 @@ export interface Delivery<Payload = unknown, Data = unknown> {
    * turn: this then returns false, and the `resume` event fires when the server grants the turn.
    */
   resume(): boolean;
+  /** Also reports a missing target, as {@link Delivery.defer} does, for a step that is shown without it. */
+  resume(reason: { readonly missing?: number }): boolean;
   /**
    * Reports to the other tabs whether the delivery is on screen. An offered delivery counts as on screen by default,
    * and stays in its tab while that tab is visible. After `setVisible(false)`, it can move to the active tab.

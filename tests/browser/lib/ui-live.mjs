@@ -77,7 +77,7 @@ export function setUpViews() {
       live.node.api.publish(live.user, { id: live.idOf(name), payload, settle_on: "completed", ...fields }),
 
     /** Opens the app on a new device. `release` is a commit in `released/`. */
-    async open({ path = "", release, hasClock, html, ...options } = {}) {
+    async open({ path = "", release, hasClock, html, css, script = "", ...options } = {}) {
       const page = await newDevice(options);
       if (hasClock) await page.clock.install();
       if (release) {
@@ -85,7 +85,7 @@ export function setUpViews() {
         await page.route("**/engage-ui.js", (route) => route.fulfill({ body, contentType: "text/javascript; charset=utf-8" }));
       }
       const attributes = `data-url="${live.node.url}" data-token-url="/engage-token?user=${live.user}"`;
-      await page.goto(site.add({ tag: `<script type="module" src="/engage-ui.js" ${attributes}></script>`, script: SCRIPT, html }) + path);
+      await page.goto(site.add({ tag: `<script type="module" src="/engage-ui.js" ${attributes}></script>`, script: SCRIPT + script, html, css }) + path);
       await page.waitForFunction(() => window.engage?.state.name === "open");
       return page;
     },

@@ -132,13 +132,14 @@ export function createChecklist(stage: Stage): View {
   }
 
   function draw(isNew = false): void {
-    const { title, text, thanks, items, closable } = payload();
+    const { title, text, thanks, items, closable, side } = payload();
     const { element } = panel;
     const speech = stage.speech(payload());
     const name = speech.text(title);
     const count = items.filter(({ id }) => ticks.has(id)).length;
     const fraction = make("bdi", { class: "count", dir: "ltr" }, `${count} / ${items.length}`);
     const toggle = { type: "button", name: "toggle", "aria-expanded": `${!isCollapsed}`, click: () => setCollapsed(!isCollapsed) };
+    element.dataset.side = side ?? "";
     element.classList.toggle("collapsed", isCollapsed);
     if (isCollapsed) {
       const attributes = { ...toggle, id: "title", class: "button launcher", part: "launcher", tabindex: 0 };

@@ -21,7 +21,9 @@ export const delayMs = ({ delay }: Payload): number => (typeof delay === "number
 
 /** Returns how much longer the view must wait, as of the last `countDelay`. A view that the user has started never waits. */
 export function delayLeftMs(delivery: Delivery): number {
-  if (isAwaited(delivery) || delivery.resumed || delivery.nextStep > 1) return 0;
+  // A tour with `record_stops` has data from its first showing on.
+  const hasInput = delivery.resumed && (delivery.payload as Payload).kind !== "tour";
+  if (isAwaited(delivery) || hasInput || delivery.nextStep > 1) return 0;
   return Math.max(delayMs(delivery.payload as Payload) - (waits.get(delivery)?.elapsedMs ?? 0), 0);
 }
 

@@ -2,10 +2,8 @@
  * Keeps a checklist clear of the other views. It fits between banners, and hides for a tour and for a view that it
  * would overlap.
  */
+import { overlaps } from "./card-position.ts";
 import { findOverlays } from "./page-index.ts";
-
-const overlaps = (one: DOMRect, other: DOMRect): boolean =>
-  one.left < other.right && other.left < one.right && one.top < other.bottom && other.top < one.bottom;
 
 /** The checklists that were last placed without any other view on the page. */
 const alone = new WeakSet<HTMLElement>();

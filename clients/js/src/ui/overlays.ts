@@ -1,6 +1,7 @@
 /**
  * Decides how views relate to the app's own overlays: dialogs, popovers and fullscreen elements.
  */
+import { findBackdrop, isInOverlay } from "./backdrop.ts";
 import { findOverlays } from "./page-index.ts";
 import { closest, isBarred } from "./target.ts";
 
@@ -33,6 +34,8 @@ export function mustYield(parent: Element, target: Element | undefined, modal: E
   if (document.pointerLockElement) return true;
   if (modal) return !closest(parent, (one) => one === modal);
   if (document.fullscreenElement && !closest(parent, isFullscreen)) return true;
+  const backdrop = findBackdrop();
+  if (backdrop && !(target && isInOverlay(target, backdrop))) return true;
   if (target) return isBarred(target);
   // Radix bars the page for menus too. Hiding a banner for every menu would make it flicker.
   return (isBarred() && findOverlays("[role$=dialog]").some(isRendered)) || !!lightDismissForm();
@@ -46,6 +49,6 @@ const barringPopup = (): Element | undefined =>
 
 /** Returns the overlay that other views wait for. A view that the user requests there opens inside it. */
 export function topOverlay(modal: Element | undefined): Element | undefined {
-  const overlay = modal ?? (isBarred() ? barringPopup() : lightDismissForm()) ?? document.fullscreenElement;
+  const overlay = modal ?? (isBarred() ? barringPopup() : lightDismissForm()) ?? document.fullscreenElement ?? findBackdrop();
   return overlay && overlay !== document.documentElement && rendersChildren(overlay) ? overlay : undefined;
 }

@@ -24,6 +24,7 @@ interface PageIndex {
 }
 
 let cached: PageIndex | undefined;
+let lastCount = 0;
 
 /** Disconnecting at the first change spares a busy page the cost of further mutation records. */
 function discard(): void {
@@ -65,11 +66,15 @@ function currentIndex(checkAllEveryMs: number): PageIndex {
   const observer = new MutationObserver(discard);
   cached = { observer, roots: new Set(), overlays: new Map(), rootless: [], samples: new Map(), checkedAt: performance.now() };
   addRoot(cached, document);
+  lastCount = cached.rootless.length + cached.roots.size;
   return cached;
 }
 
 /** Returns the document and then all open shadow roots, except those of views. The result is never out of date. */
 export const pageRoots = (): Iterable<Root> => currentIndex(0).roots;
+
+/** Returns the number of elements that the latest walk found. */
+export const indexedCount = (): number => lastCount;
 
 /** Returns the dialogs, popovers, menus and views of each root, open or closed, in the order of `pageRoots`. */
 export const overlaysByRoot = (): ReadonlyMap<Root, readonly Element[]> => currentIndex(CHECK_ALL_EVERY_MS).overlays;

@@ -1,19 +1,17 @@
 /**
  * Positions a tour's card and ring.
  */
+import { type Layout, positionCard } from "./card-position.ts";
 import { type Box, paintableArea, viewport } from "./sight.ts";
 
-/** Distances in pixels: from the card to the target, from the card to the viewport edge, and from ring to target. */
-const [GAP, EDGE, RING] = [14, 12, 6];
+/** Distances in pixels: from the card to the viewport edge, and from ring to target. */
+const [EDGE, RING] = [12, 6];
 
 /** In a lower area, the card's buttons would leave no room for its text, so the whole card scrolls. */
 const CRAMPED_HEIGHT = 200;
 
-/**
- * Puts the card below `anchor`, or else above it, beside it or over its lower end. Without an anchor, centers the card.
- * Puts the ring around `highlight`, or out of sight.
- */
-export function place(card: HTMLElement, ring: HTMLElement, anchor?: Box, highlight?: Box): void {
+/** Puts the card where {@link positionCard} decides, and the ring around `highlight` or out of sight. */
+export function place(card: HTMLElement, ring: HTMLElement, layout: Pick<Layout, "target" | "side" | "popup">, highlight?: Box): void {
   const layer = card.parentElement as HTMLElement;
   const origin = layer.getBoundingClientRect();
   // Boxes are measured in viewport pixels, but the page's CSS `zoom` scales the lengths that are set here.
@@ -26,19 +24,10 @@ export function place(card: HTMLElement, ring: HTMLElement, anchor?: Box, highli
   card.style.maxHeight = px(view.height - 2 * EDGE);
 
   const [width, height] = [card.offsetWidth * scale, card.offsetHeight * scale];
-  const [minLeft, minTop] = [view.left + EDGE, view.top + EDGE];
-  const [maxLeft, maxTop] = [view.right - EDGE - width, view.bottom - EDGE - height];
-  const center = anchor ?? view;
-  let [left, top] = [center.left + (center.width - width) / 2, center.top + (center.height - height) / 2];
-  if (anchor) {
-    if (anchor.bottom + GAP <= maxTop) top = anchor.bottom + GAP;
-    else if (anchor.top - GAP - height >= minTop) top = anchor.top - GAP - height;
-    else if (anchor.right + GAP <= maxLeft) left = anchor.right + GAP;
-    else if (anchor.left - GAP - width >= minLeft) left = anchor.left - GAP - width;
-    else top = maxTop;
-  }
-  card.style.left = px(Math.max(minLeft, Math.min(left, maxLeft)) - origin.left);
-  card.style.top = px(Math.max(minTop, Math.min(top, maxTop)) - origin.top);
+  const bounds = { left: view.left + EDGE, top: view.top + EDGE, right: view.right - EDGE, bottom: view.bottom - EDGE };
+  const { left, top } = positionCard({ ...layout, width, height, bounds });
+  card.style.left = px(left - origin.left);
+  card.style.top = px(top - origin.top);
 
   // The ring's shadow dims the page, so the ring is moved away instead of being hidden.
   const box = highlight ?? new DOMRect(-99, -99, 0, 0);

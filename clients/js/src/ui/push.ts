@@ -31,6 +31,8 @@ export function createPush(banner: HTMLElement): Push {
   let height = 0;
   /** The lower edge of the banner and of the fixed headers below it. */
   let edge = 0;
+  /** Whether the room for a full-height layout has changed since the app was last notified. */
+  let hasResized = false;
 
   const apply = (element: Element, styles: Keyframe, composite: CompositeOperation): void => {
     const animation = element.animate([styles, styles], { fill: "forwards", composite });
@@ -44,6 +46,7 @@ export function createPush(banner: HTMLElement): Push {
   };
 
   const reset = (): void => {
+    hasResized ||= height > 0;
     for (const element of [...offsets.keys()]) restore(element);
     height = edge = 0;
   };
@@ -59,11 +62,19 @@ export function createPush(banner: HTMLElement): Push {
       apply(element, { top: `${height}px` }, "add");
     } else if ((position === "fixed" || isPageAbsolute) && y > -1 && y < (isTall ? edge : height) - 1) {
       apply(element, { marginTop: `${height}px` }, "add");
+      hasResized ||= isTall;
       if (!isTall && box.width > innerWidth / 2) edge = Math.max(edge, y + box.height + height);
     }
     if (Math.abs(box.height - innerHeight) < 1 && (!isStretched || offsets.has(element))) {
       apply(element, { maxHeight: `calc(100dvh - ${height}px)` }, "replace");
+      hasResized = true;
     }
+  };
+
+  /** Some apps lay out their panels by script, whenever the window is resized. */
+  const notifyApp = (): void => {
+    if (hasResized) dispatchEvent(new Event("resize"));
+    hasResized = false;
   };
 
   const probe = (y: number, visited: Set<Element>): void => {
@@ -103,10 +114,14 @@ export function createPush(banner: HTMLElement): Push {
 
   addEventListener("beforeprint", reset);
   return {
-    update,
+    update() {
+      update();
+      notifyApp();
+    },
     release() {
       removeEventListener("beforeprint", reset);
       reset();
+      notifyApp();
     },
   };
 }

@@ -15,6 +15,7 @@ import { routeLinks } from "./navigation.ts";
 import { asDelivery, NOTICE_WAIT_MS } from "./notice.ts";
 import { createOpener } from "./opener.ts";
 import { containerFor, mustYield, topOverlay } from "./overlays.ts";
+import { watchPageChanges } from "./page-changes.ts";
 import { createPanel, type Panel } from "./panel.ts";
 import { canDraw, isChecklist, type Payload, placeOf, pushesPage } from "./payload.ts";
 import { isRequestNotice, requestNotice, type RequestOutcome } from "./request-notice.ts";
@@ -125,7 +126,8 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
     item.wasSeen = true;
     delivery.setVisible(true);
     // A survey that ends by being shown would end without answers: it is over when it is answered or closed.
-    if (!collectsData(delivery.payload) || delivery.settleOn === "completed") void delivery.shown();
+    const isAcked = view.acknowledge?.();
+    if (!isAcked && (!collectsData(delivery.payload) || delivery.settleOn === "completed")) void delivery.shown();
     if (slotAt(item) !== "center") announce(panel);
   };
 
@@ -318,6 +320,7 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
   const listening = new AbortController();
   const { signal } = listening;
   isolateViews(signal);
+  watchPageChanges(signal);
   if (navigate) routeLinks(navigate, signal);
   const activity = watchActivity(engage, refresh, signal);
   const attempts = createAttempts(() => !signal.aborted && engage.isVisible());

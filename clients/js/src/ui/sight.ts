@@ -16,7 +16,7 @@ const styleOf = (element: Element, pseudo?: string): CSSStyleDeclaration => getC
 const boxOf = (element: Element): Box => element.getBoundingClientRect();
 const areaOf = (box: Box | undefined): number => (box ? box.width * box.height : 0);
 const scaleOf = (element: Element): number => boxOf(element).width / (element as HTMLElement).offsetWidth || 1;
-const isWithin = (inner: Element, outer: Element): boolean => !!closest(inner, (one) => one === outer);
+export const isWithin = (inner: Element, outer: Element): boolean => !!closest(inner, (one) => one === outer);
 const isOpaque = (element: Element): boolean => element.checkVisibility?.({ checkOpacity: true }) !== false;
 
 const between = (left: number, top: number, right: number, bottom: number): Box | undefined =>
@@ -77,7 +77,7 @@ const hasFill = ({ backgroundColor, backgroundImage, backdropFilter }: CSSStyleD
   !/^rgba\(.*, 0\)$|\/ 0\)$/.test(backgroundColor) || backgroundImage !== "none" || (backdropFilter || "none") !== "none";
 
 /** Lists the elements at a point, topmost first, including those inside open shadow roots. */
-const stackAt = (x: number, y: number, root: Document | ShadowRoot = document): Element[] =>
+export const stackAt = (x: number, y: number, root: Document | ShadowRoot = document): Element[] =>
   root
     .elementsFromPoint(x, y)
     .filter((one) => one.getRootNode() === root)

@@ -55,6 +55,7 @@ dialog::backdrop { background: rgb(14 17 30 / .5); }
 .cramped > * { flex: none; }
 .ring { position: fixed; border-radius: var(--small); box-shadow: 0 0 0 2px var(--accent), 0 0 0 200vmax rgb(14 17 30 / .42); }
 .count { font-size: 13px; color: var(--muted); font-variant-numeric: tabular-nums; }
+.hint { margin-top: 10px; font-size: 13px; font-weight: 600; color: var(--text); }
 :host([inline]) .layer { position: static; height: auto; }
 :host([inline]) .ring { display: none; }
 
@@ -70,7 +71,7 @@ form, .line { display: flex; flex-direction: column; min-height: 0; margin: 0; }
 .foot { display: flex; flex-wrap: wrap; align-items: center; gap: 8px; padding: 16px 20px 20px; }
 .foot:empty { padding: 0 0 16px; }
 .end { justify-content: flex-end; }
-.first { margin-inline-end: auto; }
+.first, .card .first { margin-inline-end: auto; }
 h2, p { margin: 0; overflow-wrap: anywhere; white-space: pre-line; }
 h2 { font-size: 17px; font-weight: 650; line-height: 1.35; letter-spacing: -.01em; outline: 0; padding-inline-end: 28px; }
 h2 + p { margin-top: 6px; }
@@ -191,6 +192,8 @@ h2:focus-visible { outline: 0; }
   max-height: calc(var(--height, 100vh) - 2 * var(--gap) - var(--below) - var(--top-banner, 0px));
 }
 .checklist.collapsed { inset-inline-end: auto; width: fit-content; max-width: min(340px, 100vw - 2 * var(--gap)); border: 0; overflow: visible; }
+.checklist[data-side="left"] { left: var(--gap); right: auto; }
+.checklist[data-side="right"] { left: auto; right: var(--gap); }
 .launcher { gap: 8px; min-height: 44px; border-radius: inherit; }
 .launcher span { overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
 .launcher svg, .checklist .count { flex: none; }
@@ -214,7 +217,7 @@ h2:focus-visible { outline: 0; }
 
 @media (max-width: 640px) {
   .panel { --gap: 12px; }
-  .corner, .checklist { inset-inline: var(--gap); width: auto; }
+  .corner, .checklist:not(.collapsed) { inset-inline: var(--gap); width: auto; }
   .top > .line, .bottom > .line { flex-direction: column; align-items: flex-start; padding: 14px 20px; gap: 10px; }
   .top > .line .body, .bottom > .line .body { padding-inline-end: 32px !important; }
   .top > .line .close, .bottom > .line .close { top: 10px; transform: none; }

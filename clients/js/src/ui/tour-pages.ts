@@ -22,8 +22,8 @@ export const isStopOn = (tour: Tour, index: number, path: string): boolean => {
   return isOwnPage(stop, path) || (!stop.where && isInherited());
 };
 
-/** Goes from `path` to a stop's page. */
-export const openPage = (stop: Stop, path: string): void => {
+/** Goes from `path` to a stop's page. `prepare` is called first, unless the user is there or it has no address. */
+export const openPage = (stop: Stop, path: string, prepare?: () => void): void => {
   const { href, where = "" } = stop;
   // The pattern of `../index.html` can also match the page that has the link.
   if (isOwnPage(stop, path) && (where || !/^\./.test(`${href}`))) return;
@@ -31,7 +31,9 @@ export const openPage = (stop: Stop, path: string): void => {
   // a hash route or the end of `location.pathname`. With any other router, the stop needs an `href`.
   const { pathname, hash } = location;
   const own = barePath(path);
-  if (href || !/^\/(?!\/)[^*]*$/.test(where)) followLink(href);
+  if (!href && !/^\/(?!\/)[^*]*$/.test(where)) return;
+  prepare?.();
+  if (href) followLink(href);
   else if (isHashRoute(path)) {
     if (!askRouter(where)) location.hash = (hash.startsWith("#!") ? "!" : "") + where;
   } else if (pathname.endsWith(own)) followLink(pathname.slice(0, pathname.length - own.length) + where);

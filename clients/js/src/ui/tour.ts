@@ -2,14 +2,20 @@
  * A tour: one stop after the other, each beside what it is about. That stays usable: it is drawn around, and nothing is laid over it. A stop whose place isn't there yet waits, and leaves the
  * screen free.
  */
+import { findBackdrop, isInOverlay } from "./backdrop.ts";
 import { chooseTarget } from "./choose.ts";
 import { heading, make, redraw } from "./dom.ts";
+import { containerFor, mustYield, topOverlay } from "./overlays.ts";
 import type { Stop, Tour } from "./payload.ts";
 import { place } from "./place.ts";
+import { watchPopup } from "./popup.ts";
 import { watchPresses } from "./press.ts";
 import { scrollToward, uncover, viewport, visibleBox } from "./sight.ts";
-import { closest, focused, openModal } from "./target.ts";
+import { closest, focused, isBarred, openModal } from "./target.ts";
 import { isOwnPage, isStopOn, openPage, withPage } from "./tour-pages.ts";
+import { type Marks, readMarks, type StopEvent, withEvent } from "./tour-record.ts";
+import { allowsRescue, chooseRescue, isRescuePage, RESCUE_AFTER_MS, type Rescue } from "./tour-rescue.ts";
+import { createTrail } from "./tour-trail.ts";
 import { button, cross, headline, logo, overline, paragraph, picture, type Stage, type View } from "./view.ts";
 
 /** The card comes when its place has rested for so long, or after so much time in any case. */
@@ -31,7 +37,7 @@ const MEASURE_EVERY_MS = 200;
 const EDITABLE = "input,textarea,select,[contenteditable],iframe";
 
 export function createTour(stage: Stage): View {
-  const { subject, panel, speech: speechOf, isPreview, over, look, announce } = stage;
+  const { subject, panel, speech: speechOf, isPreview, activity, over, look, announce } = stage;
   const ring = make("div", { class: "ring", part: "ring" });
   const card = make("div", { class: "panel card", part: "panel tour" });
   let at = 0;
@@ -66,9 +72,33 @@ export function createTour(stage: Stage): View {
   let hasStarted = subject.nextStep > 1;
   /** Whether the user has advanced the tour since this page loaded. Only then may the tour open another page. */
   let isLeading = false;
+  /** What is shown while the stop cannot appear. */
+  let rescue: Rescue | undefined;
+  /** Since when the stop has been unable to appear on `stuckPage`, or 0. */
+  let stuckAt = 0;
+  let stuckPage = "";
+  /** The app's overlay in which the previous stop was finished, and the one in which a card without a target is. */
+  let finishedIn: Element | undefined;
+  let overlay: Element | undefined;
+  /** Whether the stop's card has appeared without its target, and whether that target was reported as missing. */
+  let wasDetached = false;
+  let wasReported = false;
+  /** Whether the card had the focus when its rescue began or ended. */
+  let keepsFocus = false;
+  let measurePopup: ReturnType<typeof watchPopup> | undefined;
+  let marks: Marks = [];
+  /** Whether this page has acked that the tour is on screen. */
+  let isAcked = false;
+  /** Only later events advance the stop. */
+  let eventsBefore = Infinity;
+  const trail = isPreview ? undefined : createTrail(`${subject.id}`, () => `${subject.window} ${highest}`);
 
   const payload = (): Tour => subject.payload as Tour;
   const stop = (): Stop => payload().stops[at] as Stop;
+  /** The position of the stop whose card is drawn. */
+  const drawnAt = (): number => (rescue === "repeat" ? at - 1 : at);
+  const drawnStop = (): Stop => payload().stops[drawnAt()] as Stop;
+  const page = (): string => stage.pageToRecord?.() ?? "";
   /** A request overrides the tour's `where`. A stop's own page still applies, because its target is there. */
   const isOn = (path: string, index: number): boolean => isStopOn(subject.requested ? { ...payload(), where: "*" } : payload(), index, path);
 
@@ -76,7 +106,7 @@ export function createTour(stage: Stage): View {
   const spotOf = (path: string, index: number): readonly [spot?: Element, beside?: Element] => {
     if (!isOn(path, index)) return [];
     const wanted = payload().stops[index] as Stop;
-    const isCurrent = index === at;
+    const isCurrent = index === at || index === drawnAt();
     const beside = chooseTarget(wanted, isCurrent ? target : undefined, isCurrent ? failed : []);
     const modal = openModal();
     if ((wanted.target && !beside) || (modal && !closest(beside, (one) => one === modal))) return [];
@@ -98,23 +128,47 @@ export function createTour(stage: Stage): View {
     at = highest = Math.min(subject.nextStep, payload().stops.length) - 1;
   };
 
+  const recordsStops = (): boolean => payload().record_stops === true && subject.settleOn === "completed" && !isPreview;
+  const data = (): { $stops: Marks } | undefined => (recordsStops() ? { $stops: readMarks(subject.data, marks) } : undefined);
+  const ack = (): void => void subject.step(Math.min(highest, subject.steps - 1), data());
+
+  /** Records an event at the current stop. Returns whether the server lacks it. */
+  const record = (event: StopEvent): boolean => {
+    const before = readMarks(subject.data, marks);
+    marks = withEvent(before, at, event);
+    return marks !== before && recordsStops();
+  };
+
+  const startTrail = (options: { isOpening?: boolean; hasDeclined?: boolean }): void => {
+    if (allowsRescue(payload(), at, highest) || stop().event) trail?.start(page(), options);
+  };
+
   const close = (): void => {
     if (payload().closable === false) return;
-    void subject.dismiss();
+    void subject.dismiss(data());
+    trail?.clear();
     over();
   };
 
-  const go = (to: number): void => {
+  /** `isOpening`: the app or the tour may now open another page. */
+  const go = (to: number, isOpening = false): void => {
     const { length } = payload().stops;
+    // An ack calls `refresh`.
+    eventsBefore = Infinity;
     if (to >= length) {
-      void subject.complete();
+      void subject.complete(data());
+      trail?.clear();
       return over();
     }
+    const top = isPreview ? undefined : topOverlay(openModal());
+    const anchor = found ?? overlay;
+    finishedIn = top && anchor && isInOverlay(anchor, top) ? top : undefined;
     at = to;
     if (to > highest) {
       highest = to;
-      if (subject.settleOn === "completed" && subject.steps > 1) void subject.step(Math.min(to, subject.steps - 1));
+      if (subject.settleOn === "completed" && subject.steps > 1) ack();
     }
+    startTrail({ isOpening });
     restart();
     draw(true);
     look();
@@ -124,18 +178,37 @@ export function createTour(stage: Stage): View {
   const isOffPage = (path: string): boolean =>
     !!subject.requested && !spotOf(path, at)[0] && !isStopOn(payload(), at, path);
 
+  const openStopPage = (hasDeclined: boolean): void => {
+    const inheritsPage = !stop().where && isOffPage(here);
+    if (inheritsPage) stage.expectReturn?.();
+    // The trail must be stored before the page starts to load.
+    const prepare = (): void => startTrail({ isOpening: true, hasDeclined });
+    openPage(inheritsPage ? withPage(payload(), at) : stop(), here, prepare);
+  };
+
   const goToNext = (): void => {
     const from = at;
     isLeading = true;
     go(from + 1);
-    if (at === from || isPreview) return;
-    const inheritsPage = !stop().where && isOffPage(here);
-    if (inheritsPage) stage.expectReturn?.();
-    openPage(inheritsPage ? withPage(payload(), at) : stop(), here);
+    if (at !== from && !isPreview) openStopPage(false);
+  };
+
+  /** Next on a repeated stop leads to the awaited one, with or without its target. */
+  const decline = (): void => {
+    isLeading = true;
+    startTrail({ hasDeclined: true });
+    openStopPage(true);
+    look();
+  };
+
+  const pressSkip = (): void => {
+    record("skipped");
+    goToNext();
   };
 
   /** Acks nothing before a stop has appeared, because the tour would count as seen. */
   const skip = (): void => {
+    record("passed");
     if (isLeading) goToNext();
     else if (hasStarted) go(at + 1);
     else {
@@ -148,12 +221,14 @@ export function createTour(stage: Stage): View {
   /** Forgets the previous stop. */
   const restart = (): void => {
     [target, wasFocused, failed, absentAt] = [undefined, false, [], 0];
+    [rescue, overlay, stuckAt, wasDetached, wasReported, keepsFocus] = [undefined, undefined, 0, false, false, false];
+    eventsBefore = hasStarted ? (activity?.count() ?? 0) : Infinity;
     begin();
   };
 
   /** Hides the card until the page has scrolled to the target and the target has stopped moving. */
   const begin = (): void => {
-    isThere = isPreview;
+    [isThere, measurePopup] = [isPreview, undefined];
     card.style.visibility = ring.style.visibility = isPreview ? "" : "hidden";
     [seen, restsSince, began, lostAt, focusHolder] = ["", 0, performance.now(), 0, undefined];
     if (target) scrollToward(target, matchMedia("(prefers-reduced-motion: reduce)").matches ? "instant" : "smooth");
@@ -162,7 +237,8 @@ export function createTour(stage: Stage): View {
   const position = (now: number): void => {
     const visible = target && visibleBox(target);
     [wasVisible, placedAt] = [!!visible, now];
-    place(card, ring, visible ?? target?.getBoundingClientRect(), visible);
+    measurePopup ??= target && watchPopup(target);
+    place(card, ring, { target: visible ?? target?.getBoundingClientRect(), side: drawnStop().side, popup: measurePopup?.() }, visible);
   };
 
   const keepFocus = (): void => {
@@ -202,11 +278,26 @@ export function createTour(stage: Stage): View {
       }
     }
     position(now);
-    [isThere, hasStarted, failed] = [true, true, []];
+    if (!hasStarted) {
+      eventsBefore = activity?.count() ?? 0;
+      startTrail({});
+    }
+    [isThere, hasStarted] = [true, true];
+    // A target that scrolling did not reveal must not replace the rescue again.
+    if (!rescue) [failed, stuckAt] = [[], 0];
+    trail?.arrive();
+    if (record(rescue === "repeat" || (rescue && stop().target) ? "missing" : "seen") && isAcked) ack();
     card.style.visibility = ring.style.visibility = "";
     look();
-    if (wasFocused) return;
-    wasFocused = true;
+    wasDetached ||= rescue === "detach";
+    const mayTakeFocus = !rescue && !wasFocused && !wasDetached;
+    wasFocused ||= !rescue;
+    if (!mayTakeFocus) {
+      if (keepsFocus) heading(card)?.focus({ preventScroll: true });
+      else if (rescue) announce();
+      keepsFocus = false;
+      return;
+    }
     // Who is writing goes on writing; and a button that is to be pressed is where a keyboard needs to be.
     const isPressed = stop().advance === "click" && target?.matches("a,button,summary,[tabindex]");
     const isWriting = focused()?.matches(EDITABLE);
@@ -216,7 +307,7 @@ export function createTour(stage: Stage): View {
 
   /** The element that advances the tour when it is pressed. */
   const pressTarget = (): Element | undefined => {
-    if (!panel.isOpen || stop().advance !== "click") return undefined;
+    if (!panel.isOpen || drawnStop().advance !== "click") return undefined;
     // The app may have replaced the target since the last frame, for example on `pointerup`.
     if (isTargetGone()) look();
     return target;
@@ -226,29 +317,76 @@ export function createTour(stage: Stage): View {
     const speech = speechOf(payload());
     const { stops, title, closable } = payload();
     at = Math.min(at, stops.length - 1);
-    const { title: name, text, image, advance } = stop();
-    const isByClick = advance === "click" && !isPreview && !!stop().target;
-    const next = button(speech.word(at === stops.length - 1 ? "done" : "next"), "", "next", goToNext);
+    const { title: name, text, image, advance, target: selector, event } = drawnStop();
+    const index = drawnAt();
+    const isByClick = advance === "click" && !!selector && rescue !== "detach";
+    const hint = isByClick && speech.hint("click");
+    const next =
+      event && !rescue
+        ? button(speech.word("skip"), "quiet", "skip", pressSkip)
+        : (!isByClick || isPreview || !!rescue) && button(speech.word(index === stops.length - 1 ? "done" : "next"), "", "next", index < at ? decline : goToNext);
+    const back = hasBack && index > 0 && button(speech.word("back"), "bare", "back", () => go(index - 1));
+    // A user who has just pressed Next must not find Back in its place.
+    const isBackFirst = !!back && !next;
+    if (isBackFirst) back.classList.add("first");
+    const content = [logo(payload()), overline(speech, title), headline(speech, name), paragraph(speech, text), picture(speech, image)];
     redraw(
       card,
       isNew,
-      make("div", { class: "body" }, logo(payload()), overline(speech, title), headline(speech, name), paragraph(speech, text), picture(speech, image)),
+      make("div", { class: "body" }, ...content, !!hint && make("p", { class: "hint", part: "hint" }, hint)),
       make(
         "div",
         { class: "foot end" },
-        stops.length > 1 && make("span", { class: "count first", part: "count" }, `${at + 1} / ${stops.length}`),
-        hasBack && at > 0 && button(speech.word("back"), "bare", "back", () => go(at - 1)),
-        !isByClick && next,
+        stops.length > 1 && make("span", { class: isBackFirst ? "count" : "count first", part: "count" }, `${index + 1} / ${stops.length}`),
+        back,
+        next,
       ),
       ...(closable === false ? [] : [cross(speech, close)]),
     );
   };
 
+  /** Whether none of the app's overlays keeps a card from a spot. */
+  const isFree = (spot: Element, anchor: Element | undefined): boolean =>
+    !isBarred(anchor) && !mustYield(containerFor(spot, anchor), anchor, openModal());
+
+  /** Returns the rescue that is due for a stop that cannot appear, with the card's spot and its target or overlay. */
+  const findRescue = (path: string): readonly [rescue: Rescue, spot: Element, anchor?: Element] | undefined => {
+    const previous = payload().stops[at - 1];
+    const isNamedByPreviousStop = !!previous && isOwnPage(previous, path);
+    const waitingSince = (stuckPage === page() && stuckAt) || performance.now();
+    stuckAt = 0;
+    if (!isRescuePage({ isNamedByStop: isOwnPage(stop(), path), isOnTrail: trail?.has(page()), isNamedByPreviousStop })) return undefined;
+    const top = topOverlay(openModal());
+    const [spot, beside] = previous ? spotOf(path, at - 1) : [];
+    const isUsable = !!spot && !!beside && isFree(spot, beside) && !beside.matches(":disabled,[aria-disabled=true]");
+    const chosen = chooseRescue({
+      isBlocked: !!top || !isFree(document.documentElement, undefined),
+      wasPreviousStopInOverlay: !!top && (top === finishedIn || (!!beside && isInOverlay(beside, top))),
+      canClickAgain: isUsable && previous?.advance === "click",
+      hasDeclined: !!trail?.hasDeclined(),
+    });
+    if (!chosen) return undefined;
+    [stuckAt, stuckPage] = [waitingSince, page()];
+    if (performance.now() - stuckAt < RESCUE_AFTER_MS) return undefined;
+    return chosen === "repeat" ? [chosen, spot as Element, beside] : [chosen, top ?? document.documentElement, top];
+  };
+
   catchUp();
+  // The page that a form opens may track its event before the tour arrives there.
+  hasStarted ||= trail?.has("") !== undefined;
+  if (hasStarted) eventsBefore = 0;
   panel.element.append(ring, card);
   return {
     draw,
     close,
+    acknowledge() {
+      isAcked = true;
+      if (recordsStops()) ack();
+      return recordsStops();
+    },
+    refresh() {
+      if ((activity?.events.get(stop().event as string) ?? 0) > eventsBefore) go(at + 1, true);
+    },
     progress() {
       if (subject.nextStep - 1 <= highest) return;
       catchUp();
@@ -258,13 +396,25 @@ export function createTour(stage: Stage): View {
     },
     spot(path) {
       here = path;
-      const [spot, beside] = spotOf(path, at);
-      const parent = !spot && panel.isOpen && isThere && target && isOn(path, at) && parentDuringGrace();
+      trail?.visit(page());
+      const [own, beside] = spotOf(path, at);
+      // A centered stop may explain the dialog that the stop before it has opened.
+      const backdrop = stop().target || at === 0 ? undefined : findBackdrop();
+      const isStuck = allowsRescue(payload(), at, highest) && !(own && isFree(own, beside ?? backdrop));
+      if (!isStuck && isThere && !rescue) stuckAt = 0;
+      const [next, spot = own, anchor = next ? undefined : (beside ?? backdrop)] = (isStuck && findRescue(path)) || [];
+      const parent = !spot && !rescue && panel.isOpen && isThere && target && isOn(path, at) && parentDuringGrace();
       if (parent) return parent;
-      [found, lostAt] = [beside, 0];
+      const isChanged = next !== rescue;
+      [rescue, lostAt] = [next, 0];
+      [found, overlay] = drawnStop().target && rescue !== "detach" ? [anchor, undefined] : [undefined, anchor];
       const hadBack = hasBack;
-      hasBack = !!spot && at > 0 && !!spotOf(path, at - 1)[0];
-      if (hasBack !== hadBack) draw();
+      hasBack = !!spot && drawnAt() > 0 && !!spotOf(path, drawnAt() - 1)[0];
+      if (isChanged) {
+        [target, keepsFocus] = [undefined, card.matches(":focus-within")];
+        begin();
+      }
+      if (isChanged || hasBack !== hadBack) draw(isChanged);
       return spot;
     },
     lead(path) {
@@ -273,8 +423,9 @@ export function createTour(stage: Stage): View {
       const mayBeElsewhere = !spotOf(path, at)[0] && (stop().href || !payload().where);
       if (mayBeElsewhere || isOffPage(path)) openPage(withPage(payload(), at), path);
     },
-    about: () => found,
-    missingStep(path) {
+    about: () => found ?? overlay,
+    missingStep(waitingOn) {
+      const path = rescue && panel.isOpen ? !document.hidden && here : waitingOn;
       const { target: selector, optional, href } = stop();
       // A stop that has appeared, or that only waits for a modal dialog to close, is not missing.
       const isAbsent = path !== false && !wasFocused && selector && typeof selector === "string" && isStopOn(payload(), at, path) && !chooseTarget(stop(), undefined, failed);
@@ -287,17 +438,23 @@ export function createTour(stage: Stage): View {
         // The caller is in the middle of placing the views.
         queueMicrotask(skip);
       }
-      return !canSkip && absentMs > MISSING_AFTER_MS ? at + 1 : undefined;
+      if (canSkip || absentMs <= MISSING_AFTER_MS) return undefined;
+      if (hasStarted && record("missing")) ack();
+      if (rescue && panel.isOpen && !wasReported) {
+        wasReported = true;
+        subject.resume?.({ missing: at + 1 });
+      }
+      return at + 1;
     },
     stand() {
       if (frame && found === target) return;
       // A replacement takes over without a blink, and without scrolling back if the user has scrolled away.
       isReplaced = !!frame && isThere && !!found && (!wasVisible || !!visibleBox(found));
-      target = found;
+      [target, measurePopup] = [found, undefined];
       if (!isReplaced) begin();
       if (frame) return;
       frame = requestAnimationFrame(follow);
-      stopWatching = watchPresses(pressTarget, () => go(at + 1));
+      stopWatching = watchPresses(pressTarget, () => go(drawnAt() + 1, true));
     },
   };
 }

@@ -20,6 +20,7 @@ export type Subject = Pick<Delivery, "payload" | "data" | "nextStep" | "steps" |
   readonly saved?: boolean;
   on?(name: "saved", listener: () => void): unknown;
   markStarted?(): void;
+  resume?(reason: { readonly missing: number }): boolean;
   readonly requested?: boolean | undefined;
 };
 
@@ -58,6 +59,8 @@ export interface View {
   about?(): Element | undefined;
   /** Returns the current step once its target has been absent for too long. `path` is false while that time does not count. */
   missingStep?(path: string | false): number | undefined;
+  /** Called when it first appears. Returns whether it has sent the ack for that itself. */
+  acknowledge?(): boolean;
   /** It stands there, and goes where it belongs. */
   stand?(): void;
   /** Opens the page on which the view belongs, because the user has just requested the view on `path`. */

@@ -1,0 +1,129 @@
+// Views keep out of the app's way: its lists, its dialogs without ARIA attributes, and its full-height layouts.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { heading, press, sees, setUpViews } from "./lib/ui-live.mjs";
+import { until } from "./lib/wait.mjs";
+
+const SURVEY = { kind: "survey", questions: [{ id: "why", type: "text", title: "Why?" }] };
+const DIM = "position: fixed; inset: 0; background: #0008";
+
+const live = setUpViews();
+
+const boxOf = (page, selector) => page.locator(selector).boundingBox();
+
+const isClickable = (page, selector) =>
+  page.locator(selector).evaluateAll((elements) =>
+    elements.every((element) => {
+      const { x, y, width, height } = element.getBoundingClientRect();
+      return document.elementFromPoint(x + width / 2, y + height / 2) === element;
+    }),
+  );
+
+const OPTIONS = "<p>Hour</p><p>Day</p><p>Week</p><p>Month</p>";
+const LISTS = {
+  "with ARIA attributes": `<button id="range" aria-controls="list" aria-expanded="false">Range</button><div id="list" class="flow" hidden>${OPTIONS}</div>`,
+  "beside the target": `<button id="range">Range</button><div id="list" hidden>${OPTIONS}</div>`,
+  "inside the target": `<div id="range">Range<div id="list" hidden>${OPTIONS}</div></div>`,
+};
+
+for (const [name, html] of Object.entries(LISTS)) {
+  test(`a card leaves a list free that opens ${name}`, async () => {
+    await live.put({ kind: "tour", stops: [{ target: "#range", title: "Choose a range" }] });
+    const css = "body { margin: 8px 400px } #range { width: 100px } #list:not(.flow) { position: absolute } #list { width: 120px; background: #eee }";
+    const script = `range.onclick = () => { list.hidden = false; range.ariaExpanded &&= "true"; };`;
+    const page = await live.open({ html, css, script });
+    await sees(page, "Choose a range");
+    await page.locator("#range").click();
+    await until("every option can be clicked", () => isClickable(page, "#list p"));
+    await press(page, "next");
+  });
+}
+
+test("a card takes its side, finds its target by label, and says what to click", async () => {
+  const stops = [{ title: "Welcome" }, { target: "nav button", label: { de: "Berichte", en: "reports" }, side: "left", title: "Reports", advance: "click" }];
+  await live.put({ kind: "tour", stops });
+  const html = `<nav><button>Pages</button><button id="reports">Reports <b>12</b></button></nav>`;
+  const page = await live.open({ html, css: "nav { margin: 200px 0 0 600px }" });
+  await press(page, "next");
+  await page.getByText("Click the highlighted element to continue.", { exact: true }).waitFor();
+  const [card, back, target] = await Promise.all(["engage-view .card", "engage-view [name=back]", "#reports"].map((one) => boxOf(page, one)));
+  assert.equal(Math.round(target.x - card.x - card.width), 14);
+  assert.ok(back.x + back.width < card.x + card.width / 2, "Back is not in the place of Next");
+  await page.locator("#reports").click();
+  await live.reaches({ state: "completed" });
+});
+
+const DIALOGS = {
+  "inside its backdrop": [`<div id="dim" hidden><div id="box"><button id="save">Save</button></div></div>`, `#dim { ${DIM} }`],
+  "beside its backdrop": [
+    `<div id="dim" hidden><div id="shade"></div><div id="box"><button id="save">Save</button></div></div>`,
+    "#shade { position: fixed; inset: 0; background: #000; opacity: .5 }",
+  ],
+};
+
+for (const [name, [dialog, css]] of Object.entries(DIALOGS)) {
+  const options = {
+    html: `<main><button id="add">Add</button>${dialog}</main>`,
+    css: `${css} #box { position: fixed; inset: 120px 60px; background: #fff } #save { position: absolute; right: 16px; bottom: 16px }`,
+    script: "add.onclick = () => (dim.hidden = false); save.onclick = () => (dim.hidden = true);",
+  };
+
+  test(`a survey hides for a plain dialog ${name}, and returns with its input`, async () => {
+    await live.put(SURVEY);
+    const page = await live.open(options);
+    await page.getByRole("textbox").fill("Because");
+    await page.locator("#add").click();
+    await heading(page, "Why?").waitFor({ state: "hidden" });
+    await page.locator("#save").click();
+    await sees(page, "Why?");
+    assert.equal(await page.getByRole("textbox").inputValue(), "Because");
+  });
+
+  test(`a tour and a requested survey appear in a plain dialog ${name}`, async () => {
+    await live.put({ kind: "tour", stops: [{ target: "#add", title: "Add one", advance: "click" }, { title: "Fill it in" }, { target: "#save", title: "Save it" }] });
+    await live.put(SURVEY, { name: "feedback", on_request: "once", automatic: false });
+    const page = await live.open(options);
+    await sees(page, "Add one");
+    await page.locator("#add").click();
+    await sees(page, "Fill it in");
+    await press(page, "next");
+    await sees(page, "Save it");
+    await press(page, "next");
+    await page.evaluate((id) => engage.request(id), live.idOf("feedback"));
+    await page.getByRole("textbox").click();
+    assert.ok(await page.locator("#box").isVisible());
+  });
+}
+
+for (const [name, css] of Object.entries({ wallpaper: `#tint { ${DIM}; z-index: -1 }`, "app shell": `main { ${DIM} }` })) {
+  test(`a translucent ${name} is no dialog`, async () => {
+    await live.put(SURVEY);
+    await sees(await live.open({ html: `<div id="tint"></div><main><h1>App</h1><button>Add</button></main>`, css }), "Why?");
+  });
+}
+
+test("an app that lays itself out by script follows a banner with push", async () => {
+  const css = "#shell { position: absolute; inset: 0; overflow: hidden } #bar { position: absolute; height: 24px }";
+  const script = `(onresize = () => (bar.style.top = shell.offsetHeight - 24 + "px"))();`;
+  const page = await live.open({ html: `<div id="shell">Menu<div id="bar">Status</div></div>`, css, script });
+  const gap = () => page.evaluate(() => innerHeight - bar.getBoundingClientRect().bottom);
+  await live.put({ kind: "banner", title: "Maintenance", push: true });
+  await live.reaches({ state: "completed" });
+  assert.equal(await gap(), 0);
+  await press(page, "close");
+  assert.equal(await gap(), 0);
+});
+
+for (const width of [1280, 390]) {
+  test(`a checklist takes its side at ${width} px`, async () => {
+    const checklist = { kind: "engage.checklist", title: "Start", items: [{ id: "a", text: "A" }] };
+    await live.put({ ...checklist, side: "right" });
+    const page = await live.open({ viewport: { width, height: 720 } });
+    await press(page, "toggle");
+    const { x, width: own } = await boxOf(page, "engage-view .collapsed");
+    assert.ok(x > width / 2 && x + own < width, `${x}`);
+    await live.put({ ...checklist, side: "left", lang: "ar" });
+    await until("it moves to the left", async () => (await boxOf(page, "engage-view .collapsed")).x <= 20);
+  });
+}

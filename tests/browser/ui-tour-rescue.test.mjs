@@ -1,0 +1,221 @@
+// A tour's `if_missing`, `event` and `record_stops`, with a real node.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { barriers } from "./lib/ui-axe.mjs";
+import { heading, press, sees, setUpViews, visit } from "./lib/ui-live.mjs";
+import { until } from "./lib/wait.mjs";
+
+const HTML = `<main><h1>App</h1><button id="more">More</button><div id="menu" role="menu" hidden><button id="export" role="menuitem">Export</button></div>
+  <input id="field" aria-label="Field"><a id="away" href="?">Away</a><button id="late" hidden>Late</button>
+  <dialog id="native" aria-label="Native"><button id="inside">Inside</button></dialog>
+  <div id="backdrop" hidden></div><div id="box" hidden><button id="save">Save</button></div></main>`;
+const CSS = `#backdrop { position: fixed; inset: 0; background: #0008 } #box { position: fixed; top: 40px; left: 40px; background: #fff }`;
+const SCRIPT = `
+  document.onclick = (click) => (menu.hidden = click.target !== more);
+  away.href = "/" + location.pathname.split("/")[1] + "/away";
+  late.hidden = !location.pathname.endsWith("/late");`;
+
+const WELCOME = { title: "Welcome" };
+const OPEN_MENU = { title: "Open the menu", target: "#more", advance: "click" };
+const EXPORT = { title: "Export here", target: "#export" };
+const LATE = { title: "Late stop", target: "#late" };
+const LAST = { title: "Finished" };
+
+const live = setUpViews();
+
+async function open(stops, fields = {}, options = {}) {
+  await live.put({ kind: "tour", if_missing: "show", record_stops: true, stops, ...fields });
+  const page = await openDevice(options);
+  await sees(page, stops.find((stop) => !stop.optional).title);
+  return page;
+}
+
+const openDevice = (options) => live.open({ html: HTML, css: CSS, script: SCRIPT, hasClock: true, ...options });
+
+/** Lets the views check the page twice, with this much time in between. */
+async function pass(page, ms) {
+  const recheck = () => page.evaluate(() => dispatchEvent(new PopStateEvent("popstate")));
+  await recheck();
+  await page.clock.fastForward(ms);
+  await recheck();
+}
+
+async function assertHidden(page) {
+  await page.waitForFunction(() => engage.deliveries.length === 1);
+  await pass(page, 3000);
+  await pass(page, 3000);
+  assert.equal(await page.locator("engage-view .layer:not(.yielding)").count(), 0);
+}
+
+const ringIsOn = (page, selector) =>
+  until(`the ring is around ${selector}`, async () => {
+    const [ring, target] = [await page.locator("engage-view .ring").boundingBox(), await page.locator(selector).boundingBox()];
+    return ring && Math.abs(ring.x + 6 - target.x) < 1 && Math.abs(ring.y + 6 - target.y) < 1;
+  });
+
+const recorded = (step, ...$stops) => live.reaches({ step, data: { $stops } });
+
+test("a closed menu repeats the stop that opens it, also after a reload", async () => {
+  const page = await open([OPEN_MENU, EXPORT, LAST]);
+  await recorded(0, "seen");
+  assert.equal(await page.locator("engage-view [name=next]").count(), 0);
+  await page.locator("#more").click();
+  await sees(page, EXPORT.title);
+  await page.mouse.click(900, 600);
+  await page.locator("#field").focus();
+  await sees(page, OPEN_MENU.title);
+  await ringIsOn(page, "#more");
+  assert.equal(await page.evaluate(() => document.activeElement.id), "field");
+  assert.deepEqual(await barriers(page), []);
+
+  await page.reload();
+  await sees(page, OPEN_MENU.title);
+  assert.equal(await page.evaluate(() => document.activeElement.localName), "body");
+  await page.locator("#more").click();
+  await sees(page, EXPORT.title);
+  await ringIsOn(page, "#export");
+  await recorded(1, "seen", "seen");
+});
+
+test("Next on a repeated stop shows the awaited one, which moves to its target", async () => {
+  const page = await open([OPEN_MENU, LATE, LAST]);
+  await page.locator("#more").click();
+  await press(page, "next");
+  await sees(page, LATE.title);
+  await recorded(1, "seen", "missing");
+  await page.reload();
+  await sees(page, LATE.title);
+  await page.evaluate(() => (late.hidden = false));
+  await ringIsOn(page, "#late");
+  assert.equal(await page.evaluate(() => document.activeElement.localName), "body");
+  await recorded(1, "seen", "seen");
+});
+
+test("a missing target counts in the totals until the user moves on", async () => {
+  const page = await open([WELCOME, LATE, { ...EXPORT, optional: true }, LAST], { closable: false });
+  const missing = async () => (await live.node.api.call("GET", `/v1/campaigns/${live.idOf()}`)).body.totals.missing.join();
+  await press(page, "next");
+  await sees(page, LATE.title);
+  assert.equal(await page.locator("engage-view [name=close]").count(), 0);
+  await pass(page, 5000);
+  await until("the target counts as missing", async () => (await missing()) === "0,1,0,0");
+  await press(page, "next");
+  await sees(page, LAST.title);
+  await press(page, "next");
+  await live.reaches({ state: "completed", data: { $stops: ["seen", "missing", "skipped", "seen"] } });
+  assert.equal(await missing(), "0,0,0,0");
+  assert.deepEqual(await page.evaluate(() => Object.keys(sessionStorage).filter((key) => key.includes("tour"))), []);
+});
+
+test("a rescue does not follow the user, and returns with the page", async () => {
+  const page = await open([WELCOME, LATE]);
+  const home = page.url();
+  await press(page, "next");
+  await sees(page, LATE.title);
+  await page.locator("#away").click();
+  await page.waitForURL(/away/);
+  await assertHidden(page);
+  await visit(page, home);
+  await sees(page, LATE.title);
+  await visit(page, `${home}/other`);
+  await assertHidden(page);
+});
+
+test("a rescue appears on the page that a click opens, even if that loads slowly", async () => {
+  const page = await open([{ title: "Leave", target: "#away", advance: "click" }, LATE]);
+  let release;
+  const released = new Promise((resolve) => (release = resolve));
+  await page.exposeFunction("release", release);
+  await page.route("**/away", (route) => released.then(() => route.continue()));
+  await page.evaluate(() => setInterval(() => {
+    const hosts = [...document.querySelectorAll("engage-view")];
+    if (hosts.some((host) => host.shadowRoot.querySelector("[name=next]")?.checkVisibility({ checkVisibilityCSS: true }))) release();
+  }, 50));
+  await page.locator("#away").click();
+  await page.waitForURL(/away/);
+  await press(page, "next");
+  await sees(page, LATE.title);
+});
+
+test("another device gets a rescue only on a page that the stop or the one before it names", async () => {
+  const first = await open([{ ...WELCOME, where: "*/start" }, { ...LATE, where: "*/team" }], {}, { path: "/start" });
+  await press(first, "next");
+  await live.reaches({ step: 1 });
+  await first.close();
+  const page = await openDevice({ path: "/other" });
+  await assertHidden(page);
+  for (const path of ["team", "start"]) {
+    await visit(page, path);
+    await sees(page, LATE.title);
+  }
+});
+
+for (const [name, show, hide, inside] of [
+  ["a native dialog", () => native.showModal(), () => native.close(), "#inside"],
+  ["a plain dialog", () => (backdrop.hidden = box.hidden = false), () => (backdrop.hidden = box.hidden = true), "#save"],
+]) {
+  test(`a rescue waits for ${name}, unless the previous stop was in it`, async () => {
+    const page = await open([WELCOME, LATE, { title: "In the dialog", target: inside }, { ...OPEN_MENU, title: "Behind it" }]);
+    await press(page, "next");
+    await sees(page, LATE.title);
+    await page.evaluate(show);
+    await heading(page, LATE.title).waitFor({ state: "hidden" });
+    await assertHidden(page);
+    await page.evaluate(hide);
+    await press(page, "next");
+    await page.evaluate(show);
+    await ringIsOn(page, inside);
+    await press(page, "next");
+    await sees(page, "Behind it");
+    await press(page, "next");
+    await live.reaches({ state: "completed", data: { $stops: ["seen", "missing", "seen", "missing"] } });
+  });
+}
+
+test("a stop that waits stays hidden, and records its missing target", async () => {
+  const page = await open([WELCOME, { ...LATE, if_missing: "wait" }]);
+  await press(page, "next");
+  await assertHidden(page);
+  await recorded(1, "seen", "missing");
+  await until("the target counts as missing", async () => (await live.node.api.call("GET", `/v1/campaigns/${live.idOf()}`)).body.totals.missing[1] === 1);
+});
+
+test("a dismissal keeps the stops, and the first showing does not end the delay", async () => {
+  const page = await open([{ ...LATE, optional: true }, WELCOME, LAST], { delay: 1 });
+  await recorded(0, "skipped", "seen");
+  await live.put({ kind: "tour", record_stops: true, delay: 3600, stops: [{ ...LATE, optional: true }, WELCOME, LAST] });
+  await page.reload();
+  await assertHidden(page);
+  await pass(page, 3_600_000);
+  await press(page, "close");
+  await live.reaches({ state: "dismissed", data: { $stops: ["skipped", "seen"] } });
+});
+
+test("only an event that is tracked during its stop advances the tour", async () => {
+  const waiting = (title) => ({ title, event: "saved" });
+  const page = await open([WELCOME, waiting("First"), waiting("Second"), waiting("Third"), LAST]);
+  const track = (name) => page.evaluate((name) => engage.track(name), name);
+  await track("saved");
+  await press(page, "next");
+  await sees(page, "First");
+  assert.equal(await page.locator("engage-view [name=next]").count(), 0);
+  await track("other");
+  await recorded(1, "seen", "seen");
+  await track("saved");
+  await sees(page, "Second");
+  await press(page, "skip");
+  await sees(page, "Third");
+  await page.evaluate(() => native.showModal());
+  await heading(page, "Third").waitFor({ state: "hidden" });
+  await track("saved");
+  await recorded(4, "seen", "seen", "skipped", "seen");
+});
+
+test("an event that the next page tracks while it loads advances the tour", async () => {
+  const script = `if (location.pathname.endsWith("/away")) (window.engageEvents ??= []).push(["created"]); ${SCRIPT}`;
+  const page = await open([{ title: "Create one", event: "created" }, LAST], { record_stops: false }, { script });
+  await page.locator("#away").click();
+  await sees(page, LAST.title);
+  await live.reaches({ step: 1, data: undefined });
+});
