@@ -290,16 +290,27 @@ const EXAMPLES = [
     },
   },
   {
-    payload: { kind: "tour", stops: [{ title: "Search", target: "#search", where: "/home" }] },
+    payload: {
+      kind: "tour",
+      if_missing: "show",
+      record_stops: true,
+      stops: [{ title: "Search", target: "#search", where: "/home" }],
+    },
     settings: { draft: true },
-    texts: { view: { stops: /Starts on pages that match \/home.*Stop 1 “Search”.*#search/ } },
+    texts: {
+      view: {
+        stops: /Starts on pages that match \/home.*Stop 1 “Search”.*#search/,
+        if_missing: "If the target is missing keep the tour visible",
+        record_stops: "Records each user's stops Yes",
+      },
+    },
   },
   {
-    payload: { kind: "engage.checklist", items: [{ id: "team", text: "Invite", request: "example-2" }] },
+    payload: { kind: "engage.checklist", side: "left", items: [{ id: "team", text: "Invite", request: "example-2" }] },
     settings: { draft: true, on_request: "repeat", automatic: false, visitors: true },
     texts: {
       Campaign: { on_request: "any number of times", automatic: "Only on request", visitors: "visitors Included" },
-      view: { items: "Item 1 “Invite” · Opens: example-2" },
+      view: { items: "Item 1 “Invite” · Opens: example-2", side: "Position Bottom left corner" },
     },
   },
   {

@@ -11,7 +11,14 @@ import { confirmTranslations } from "./confirmed";
 import { TextInputs } from "./fields/inputs";
 import type { ContentForm } from "./form";
 import { inspectView } from "./kinds";
-import { languagesOf, missingTexts, removeLanguage, restoreLanguage, setOriginalLanguage } from "./languages";
+import {
+  languagesIn,
+  languagesOf,
+  missingTexts,
+  removeLanguage,
+  restoreLanguage,
+  setOriginalLanguage,
+} from "./languages";
 import { OUTDATED, type Sources, trackSources, translationsOf } from "./outdated";
 import { languageName, type Payload } from "./payload";
 
@@ -34,8 +41,9 @@ interface LanguagesProps {
   update: (changes: Partial<ContentForm>) => void;
 }
 
-export function LanguagesCard({ payload, added, sources = {}, update }: LanguagesProps): ReactNode {
-  const [original, ...translations] = languagesOf(payload, added);
+export function LanguagesCard({ payload, added = [], sources = {}, update }: LanguagesProps): ReactNode {
+  const used = languagesIn(inspectView(bindPayload(payload)).texts);
+  const [original, ...translations] = languagesOf(payload, [...added, ...used]);
   const [selected, setSelected] = useState("");
   const [removing, setRemoving] = useState<string | null>(null);
   const picker = useRef<HTMLSelectElement>(null);

@@ -11,7 +11,7 @@ import { IconButton } from "@/ui/Button";
 import { Segmented, Select, TextField } from "@/ui/Field";
 import { Card } from "@/ui/Page";
 import { languagesOf } from "./languages";
-import { asBuiltIn, languageName, type Payload, slotOf, stepsOf } from "./payload";
+import { asBuiltIn, CHECKLIST, languageName, type Payload, slotOf, stepsOf } from "./payload";
 import { personalize } from "./personalize";
 import { useUnknownAttributes } from "./unknownAttributes";
 
@@ -112,7 +112,8 @@ function Screen({ view, start, lang }: { view: Payload; start: number; lang: str
     if (views && screen.current) return views.preview(screen.current, fromStep(view, start), { lang }).stop;
   }, [views, view, start, lang]);
   if (error) return <p className="empty">The preview could not be loaded. Reload the page to try again.</p>;
-  return <div ref={screen} className="content-screen" data-slot={slotOf(view)} />;
+  const slot = view.kind === CHECKLIST && view.side === "right" ? "corner" : slotOf(view);
+  return <div ref={screen} className="content-screen" data-slot={slot} />;
 }
 
 /** Returns the index at which the page of the only added or edited question or stop starts, or else 0. */

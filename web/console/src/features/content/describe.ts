@@ -4,7 +4,17 @@ import { fieldLabel, TEXT_FIELDS, valueLabel } from "@/features/history/labels";
 import { formatList, humanize, plural } from "@/lib/format";
 import { isObject } from "@/lib/json";
 import { languagesOf } from "./languages";
-import { asBuiltIn, kindLabel, languageName, type Payload, SLOT_LABELS, slotOf, type Texts, textOf } from "./payload";
+import {
+  asBuiltIn,
+  CHECKLIST,
+  kindLabel,
+  languageName,
+  type Payload,
+  SLOT_LABELS,
+  slotOf,
+  type Texts,
+  textOf,
+} from "./payload";
 
 const POSITIONS = { ...SLOT_LABELS, checklist: "The other bottom corner, beside surveys and toasts" };
 
@@ -19,13 +29,14 @@ export function describePlacement(payload: unknown): Record<string, string> {
   const hasStopPages = view.kind === "tour" && view.stops.some((stop) => stop.where);
   const excluded = except.length > 0 ? `, except ${formatList(except, "and", Infinity)}` : "";
   const pages = (where ? `Only on pages that match ${where}` : ALL_PAGES) + excluded;
+  const side = view.kind === CHECKLIST && view.side;
   const firstPage = view.kind === "tour" && view.stops[0]?.where;
   const stopPages = firstPage ? `Starts on pages that match ${firstPage}` : "Some stops have their own pages";
   return {
     Type: kindLabel(view.kind),
     Pages: hasStopPages ? [...(where || excluded || !firstPage ? [pages] : []), stopPages].join(". ") : pages,
     ...(delay ? { Delay: `After ${plural(delay, "second")} on a matching page` } : {}),
-    ...(view.kind !== "tour" && { Position: POSITIONS[slotOf(view)] }),
+    ...(view.kind !== "tour" && { Position: side ? `Bottom ${side} corner` : POSITIONS[slotOf(view)] }),
     ...((view.lang || translations.length > 0) && {
       Language:
         translations.length > 0
@@ -40,7 +51,7 @@ export function describeContent(payload: unknown): Record<string, string> {
   const view = asBuiltIn(payload);
   if (!view) return { JSON: JSON.stringify(payload) };
   const fields = fieldsOf(view).filter(
-    ([name]) => !["kind", "where", "except", "delay", "slot", "lang"].includes(name),
+    ([name]) => !["kind", "where", "except", "delay", "slot", "side", "lang"].includes(name),
   );
   return Object.fromEntries(
     fields.flatMap(([name, value]) =>

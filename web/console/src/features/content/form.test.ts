@@ -4,6 +4,7 @@ import { bindPayload } from "./binding";
 import { checkPages } from "./checks";
 import { applyContent, toContentForm } from "./form";
 import { removeLanguage, setOriginalLanguage } from "./languages";
+import { translationsOf } from "./outdated";
 import { asBuiltIn } from "./payload";
 import { repairPages } from "./questions/branches";
 import { TEMPLATES } from "./templates";
@@ -24,6 +25,7 @@ test.each([
 
 test.each([
   { kind: "tour" },
+  { kind: "tour", stops: [{ title: "A", label: 5 }] },
   { kind: "toast", title: "A", stops: 5 },
   survey(null),
   survey({ ...info, type: "one" }),
@@ -98,6 +100,16 @@ test("languages can be relabelled and removed", () => {
     title: "A",
     text: "C",
   });
+});
+
+test.each([
+  [{ title: { en: "A", de: "B" }, label: "Settings" }, ["de:B"]],
+  [{ title: "A", label: { en: "Settings", de: "Einstellungen" } }, []],
+  [{ title: "A", label: { de: "Einstellungen" } }, []],
+])("a target's label is never missing or outdated (%#)", (stop, tracked) => {
+  const payload = { kind: "tour", lang: "en", stops: [stop] };
+  expect(edit({ payload }, payload).problems).toEqual([]);
+  expect(translationsOf(payload).map(({ key }) => key)).toEqual(tracked);
 });
 
 test.each(pageCases)("the page pattern %j gets the node's warning", (pattern, warning) => {

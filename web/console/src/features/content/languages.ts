@@ -6,17 +6,21 @@ import { inspectView } from "./kinds";
 import { languageName, type Payload, type Texts } from "./payload";
 import { byLanguage, MAX_LENGTH, type TextEntry, textPath, withText } from "./texts";
 
-/** Returns the original language, followed by those that have translations or were `added` in the form. */
+export const languagesIn = (entries: TextEntry[]): string[] =>
+  entries.flatMap(({ value }) => (typeof value === "object" ? Object.keys(value) : []));
+
+/** Returns the original language, followed by those that users can read or that were `added` in the form. */
 export function languagesOf(payload: Payload, added: string[] = []): [string, ...string[]] {
-  const { texts } = inspectView(bindPayload(payload));
-  const used = texts.flatMap(({ value }) => (typeof value === "object" ? Object.keys(value) : []));
+  const used = languagesIn(inspectView(bindPayload(payload)).texts.filter(({ isFromApp }) => !isFromApp));
   const original = payload.lang ?? used[0] ?? "en";
   return [original, ...new Set([...added, ...used].filter((lang) => lang !== original))];
 }
 
 /** Returns the texts that exist in some language, but not in `lang`. */
 export function missingTexts(entries: TextEntry[], lang: string, original: string): TextEntry[] {
-  return entries.filter(({ value }) => value && !byLanguage(value, original).get(lang)?.trim());
+  return entries.filter(
+    ({ value, isFromApp }) => value && !isFromApp && !byLanguage(value, original).get(lang)?.trim(),
+  );
 }
 
 function mapTranslated(payload: Payload, change: (texts: Record<string, string>) => Texts | undefined): Payload {

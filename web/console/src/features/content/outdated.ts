@@ -23,6 +23,7 @@ export function translationsOf(payload: unknown): Translated[] {
   if (!view) return [];
   const [originalLang] = languagesOf(view);
   return inspectView(bindPayload(view)).texts.flatMap((entry) => {
+    if (entry.isFromApp) return [];
     const texts = byLanguage(entry.value, originalLang);
     const original = texts.get(originalLang) ?? "";
     return [...texts]

@@ -1,5 +1,6 @@
 // The payloads of the built-in views, as web/engagement.schema.json describes them.
 
+import type { Campaign, Definition } from "@/api/types";
 import { isObject } from "@/lib/json";
 import { SHAPES } from "./shapes";
 
@@ -119,21 +120,29 @@ export interface Survey extends View {
   thanks?: Texts;
 }
 
+export type IfMissing = "wait" | "show";
+
 export interface Stop {
   title: Texts;
   text?: Texts;
   image?: Image;
   target?: string;
   label?: Texts;
+  side?: "top" | "bottom" | "left" | "right";
   where?: string;
   href?: string;
   optional?: boolean;
+  if_missing?: IfMissing;
   advance?: Advance;
+  /** Empty only while it is being edited. */
+  event?: string;
 }
 
 export interface Tour extends View {
   kind: "tour";
   stops: Stop[];
+  if_missing?: IfMissing;
+  record_stops?: boolean;
 }
 
 export interface ChecklistItem {
@@ -151,6 +160,7 @@ export const CHECKLIST = "engage.checklist";
 export interface Checklist extends View {
   kind: typeof CHECKLIST;
   text?: Texts;
+  side?: "left" | "right";
   items: ChecklistItem[];
   thanks?: Texts;
 }
@@ -188,6 +198,18 @@ export function asBuiltIn(payload: unknown): Payload | null {
 export function stepsOf(payload: Payload | null): (Question | Stop)[] {
   if (payload?.kind === "survey") return payload.questions;
   return payload?.kind === "tour" ? payload.stops : [];
+}
+
+/** Returns the event of each checklist item or tour stop, which the page must track. */
+export function pageEventsOf(payload: Payload | null): (string | undefined)[] {
+  const parts = payload?.kind === CHECKLIST ? payload.items : payload?.kind === "tour" ? payload.stops : [];
+  return parts.map(({ event }) => event);
+}
+
+/** Returns whether the main content or a variant is a tour that stores a response for each user. */
+export function recordsStops({ engagement, variants }: Campaign | Definition): boolean {
+  const views = [engagement, ...(variants ?? [])].map((content) => asBuiltIn(content?.payload));
+  return views.some((view) => view?.kind === "tour" && view.record_stops);
 }
 
 export const defaultSlot = (kind: Payload["kind"]): Slot =>

@@ -42,9 +42,10 @@ const questionTypes = [
   object({ type: oneOf("info") }, { href: string, button: texts }),
 ];
 const question: Check = (value) => questionBase(value) && questionTypes.some((check) => check(value));
+const target = { target: string, label: texts, side: string, optional: flag, if_missing: string };
 const stop = object(
   { title: texts },
-  { text: texts, image, target: string, where: string, href: string, optional: flag, advance: string },
+  { text: texts, image, ...target, where: string, href: string, advance: string, event: string },
 );
 const button = object({ text: texts }, { id: string, href: string, request: string, does: string });
 const item = object({ id: string, text: texts }, { href: string, request: string, event: string, done: string });
@@ -59,6 +60,6 @@ export const SHAPES = {
   toast: message,
   modal: message,
   survey: object({ questions: list(question) }, { ...view, thanks: texts, record_page: flag }),
-  tour: object({ stops: list(stop) }, view),
-  "engage.checklist": object({ items: list(item) }, { ...view, thanks: texts }),
+  tour: object({ stops: list(stop) }, { ...view, if_missing: string, record_stops: flag }),
+  "engage.checklist": object({ items: list(item) }, { ...view, thanks: texts, side: string }),
 };

@@ -80,6 +80,8 @@ const modal = view(
 );
 const tour = view({
   kind: "tour",
+  if_missing: "show",
+  record_stops: true,
   stops: [
     { title: "Welcome", text: "Take a 30-second tour of the basics." },
     { title: "Find anything", text: "Search from any page.", target: "#search" },

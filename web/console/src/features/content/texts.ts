@@ -11,6 +11,8 @@ export interface TextEntry extends Binding<Texts | undefined> {
   label: string;
   size: keyof typeof MAX_LENGTH;
   isRequired?: boolean;
+  /** The text is the app's own, and is never shown. Its translations cannot be missing or outdated. */
+  isFromApp?: boolean;
 }
 
 export function optionalText(label: string, size: TextEntry["size"], binding: Binding<Texts | undefined>): TextEntry {

@@ -2,7 +2,7 @@ import type { ReactNode } from "react";
 import { useNavigate } from "react-router";
 import { hasStatus } from "@/api/errors";
 import type { Campaign, Definition } from "@/api/types";
-import { asBuiltIn } from "@/features/content/payload";
+import { asBuiltIn, recordsStops } from "@/features/content/payload";
 import { withTuning } from "@/features/experiments/tuning";
 import { DefinitionDiff } from "@/features/history/DefinitionDiff";
 import { withDraft } from "@/features/history/stored";
@@ -40,6 +40,8 @@ export function ReviewStep({ editor }: { editor: EditorState }): ReactNode {
   const navigate = useNavigate();
   const launched = isLaunched(work) ? work.saved : null;
   const publish = (): void => editor.save({ work, isDraft: false, onSaved: () => navigate(campaignPath(id)) });
+  const collects = (one: Definition): boolean =>
+    asBuiltIn(one.engagement.payload)?.kind === "survey" || recordsStops(one);
   const isLinkOnly = definition.automatic === false && !definition.on_request;
   return (
     <>
@@ -77,7 +79,7 @@ export function ReviewStep({ editor }: { editor: EditorState }): ReactNode {
       )}
       <RecordCard
         form={work.form.targeting}
-        isAsked={!launched && asBuiltIn(definition.engagement.payload)?.kind === "survey"}
+        isAsked={collects(definition) && !(launched && collects(launched.definition))}
         onChange={(targeting) => editor.edit({ targeting })}
       />
       <ReviewSummary id={id} definition={withTuning(definition, dryRun.data?.campaign.goal?.tuning)} />

@@ -1,7 +1,7 @@
 import type { ReactNode } from "react";
 import type { Definition } from "@/api/types";
 import { describeContent, describePlacement } from "@/features/content/describe";
-import { asBuiltIn, CHECKLIST } from "@/features/content/payload";
+import { asBuiltIn, pageEventsOf } from "@/features/content/payload";
 import { joinLabels } from "@/features/history/labels";
 import { describeCampaign } from "@/features/targeting/describe";
 import { useFollowed } from "@/features/targeting/rules/useFollowed";
@@ -29,13 +29,15 @@ function describeVariantContent({ variants, engagement }: Definition): Record<st
 export function ReviewSummary({ id, definition }: { id: string; definition: Definition }): ReactNode {
   const followed = useFollowed(definition.audience);
   const view = asBuiltIn(definition.engagement.payload);
-  const events = view?.kind === CHECKLIST ? view.items.flatMap(({ event }) => (event ? `“${event}”` : [])) : [];
+  const events = pageEventsOf(view).flatMap((event) => (event ? `“${event}”` : []));
   return (
     <div className="editor-summary stack">
       {events.length > 0 && (
         <Notice>
-          Your page must track {formatList([...new Set(events)])}. An event from your backend ticks nothing. A backend
-          can set an attribute instead, for “Tick on attribute”.
+          Your page must track {formatList([...new Set(events)])}. An event from your backend{" "}
+          {view?.kind === "tour"
+            ? "does not advance a stop."
+            : "ticks nothing. A backend can set an attribute instead, for “Tick on attribute”."}
         </Notice>
       )}
       <Card title="Summary">

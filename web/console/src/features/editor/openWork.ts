@@ -33,12 +33,16 @@ async function openCopy(key: string, id: string): Promise<Work> {
   if (!campaign || !newest) throw new Error(`The campaign ${id} does not exist.`);
   const { starts_at, ends_at, ...settings } = newest.definition;
   const name = settings.name ?? id;
+  const view = asBuiltIn(settings.engagement.payload);
   const notes = [
     `This is a copy of “${name}”.`,
     settings.audience === "listed" && "The user list is not copied.",
     (starts_at || ends_at) && "The start and end dates are not copied.",
     ["running", "scheduled"].includes(campaign.state) &&
       "The original keeps running. Pause or end it, or users will get both.",
+    view?.kind === "tour" &&
+      !(view.if_missing && view.record_stops) &&
+      "Under “Tour options”, the copy can stay visible if a target is missing, and record each user's stops.",
   ];
   const mayAskAgain = campaign.state !== "draft" && settings.automatic !== false;
   return {
@@ -77,6 +81,6 @@ async function openTemplate(key: string, id: string): Promise<Work> {
   const theme = view && ((await fetchSettings())?.settings.theme ?? (await previousTheme()));
   const payload = theme ? { ...view, theme } : engagement.payload;
   const definition = { name: template.label, ...template.definition, engagement: { ...engagement, payload } };
-  const record = view?.kind === "survey" ? await recordedBySurveys() : [];
+  const record = view?.kind === "survey" || view?.kind === "tour" ? await recordedBySurveys() : [];
   return startWork(key, record.length > 0 ? { ...definition, record } : definition);
 }

@@ -1,4 +1,5 @@
 import { ApiError, toSentences } from "@/api/errors";
+import type { Campaign } from "@/api/types";
 import { withLabels } from "@/features/history/labels";
 import { inPlainWords } from "@/lib/plainWords";
 import type { Problem } from "@/ui/Field";
@@ -7,6 +8,15 @@ import type { Problem } from "@/ui/Field";
 export function parseProblem(text: string): Problem {
   const [prefix = "", path = ""] = /^`([^`]+)`:? /.exec(text) ?? [];
   return { path, message: toSentences(withLabels(inPlainWords(text.slice(prefix.length)))) };
+}
+
+/** Reads a dry run's warning, and replaces the ID of a campaign that it names with the name. */
+export function parseWarning(text: string, campaigns: Campaign[]): Problem {
+  const named = text.replace(
+    /(?<=names the campaign `)[^`]+/,
+    (id) => campaigns.find((one) => one.id === id)?.name ?? id,
+  );
+  return { ...parseProblem(named), isWarning: true };
 }
 
 /** Returns the problem that the node reported, or null if the error is not about a field. */

@@ -1,13 +1,13 @@
 import { type UseMutationResult, type UseQueryResult, useMutation, useQuery } from "@tanstack/react-query";
 import { useMemo } from "react";
-import { allCampaignsQuery, campaignQuery } from "@/api/campaigns";
+import { allCampaignsQuery, campaignQuery, campaignsQuery } from "@/api/campaigns";
 import { hasStatus } from "@/api/errors";
 import { REFRESH_MS } from "@/api/queryClient";
 import type { Campaign, Definition } from "@/api/types";
 import { putTuned } from "@/features/experiments/tuning";
 import { isEditable, SNAPSHOT, validateId, withDraft } from "@/features/history/stored";
 import type { Problem } from "@/ui/Field";
-import { parseProblem, toProblem } from "./problems";
+import { parseWarning, toProblem } from "./problems";
 import { saveWork } from "./save";
 import { type Steps, stepOf, useSteps } from "./useSteps";
 import { useWarnings } from "./useWarnings";
@@ -98,8 +98,8 @@ export function useEditor(initial: OpenWork): EditorState {
     if (problem) steps.open(stepOf(problem), problem.path);
   }
   const nodeError = (saving.variables?.work.form === form && toProblem(saving.error)) || toProblem(dryRun.error);
-  const nodeWarnings =
-    dryRun.data?.campaign.warnings?.map((text) => ({ ...parseProblem(text), isWarning: true })) ?? [];
+  const others = useQuery({ ...campaignsQuery, enabled: steps.current === "review" }).data?.campaigns ?? [];
+  const nodeWarnings = dryRun.data?.campaign.warnings?.map((text) => parseWarning(text, others)) ?? [];
   const warnings = useWarnings(id, store.work, definition, steps.current);
 
   return {

@@ -2,7 +2,7 @@ import { languageName } from "@/features/content/payload";
 import { humanize } from "@/lib/format";
 
 /** The payload fields that can have translations. */
-export const TEXT_FIELDS = new Set(["title", "text", "thanks", "low", "high", "button", "alt"]);
+export const TEXT_FIELDS = new Set(["title", "text", "thanks", "low", "high", "button", "alt", "label"]);
 
 const LABELS = new Map(
   Object.entries({
@@ -24,6 +24,8 @@ const LABELS = new Map(
     where: "Pages",
     except: "Excluded page",
     record_page: "Records the page",
+    record_stops: "Records each user's stops",
+    if_missing: "If the target is missing",
     same_page: "On the previous question's page",
     slot: "Position",
     lang: "Original language",
@@ -35,6 +37,7 @@ const LABELS = new Map(
     high: "High label",
     thanks: "Thank-you message",
     target: "Element",
+    label: "Target label",
     match: "Rules",
     percent: "Percentage",
     personalize: "Personalisation",
@@ -68,6 +71,8 @@ export function valueLabel(field: string, value: string): string {
   if (field === "lang") return languageName(value);
   if (field === "type" && value === "one") return "single choice";
   if (field === "type" && value === "some") return "multiple choice";
+  if (field === "if_missing" && value === "show") return "keep the tour visible";
+  if (field === "if_missing" && value === "wait") return "hide the tour and wait";
   return field === "score" ? value.toUpperCase() : value;
 }
 

@@ -4,7 +4,7 @@ import { queryOptions, useQuery } from "@tanstack/react-query";
 import type { ComponentProps, ReactNode } from "react";
 import { api, bodyOf } from "@/api/client";
 import type { Campaign, Definition, Schemas } from "@/api/types";
-import { asBuiltIn, CHECKLIST } from "@/features/content/payload";
+import { asBuiltIn, pageEventsOf } from "@/features/content/payload";
 import { useExperiment } from "@/features/experiments/queries";
 import { findCloseMatch } from "@/lib/closeMatch";
 import { formatDateTime } from "@/lib/format";
@@ -23,8 +23,8 @@ const namesOf = (list: Schemas["EventList"] | undefined): string[] => list?.even
 export function useEventWarnings({ trigger, goal, engagement }: Definition, saved?: Campaign): Problem[] {
   const experiment = useExperiment(saved?.goal ? saved : undefined);
   const view = asBuiltIn(engagement.payload);
-  const items = view?.kind === CHECKLIST ? view.items : [];
-  const { data, error } = useQuery({ ...eventsQuery, enabled: Boolean(trigger || goal || items.length) });
+  const pageEvents = pageEventsOf(view);
+  const { data, error } = useQuery({ ...eventsQuery, enabled: Boolean(trigger || goal || pageEvents.some(Boolean)) });
   const names = namesOf(data);
   // The nodes' list starts empty after a restart, but the campaign's results prove that an event has arrived.
   const proven = [
@@ -46,8 +46,10 @@ export function useEventWarnings({ trigger, goal, engagement }: Definition, save
   return [
     ...check("trigger.event", trigger?.event, "Nobody gets the campaign"),
     ...check("goal.event", goal?.event, "Nobody converts"),
-    ...items.flatMap(({ event }, index) =>
-      check(`engagement.payload.items[${index}].event`, event, "It ticks nothing"),
+    ...pageEvents.flatMap((event, index) =>
+      view?.kind === "tour"
+        ? check(`engagement.payload.stops[${index}].event`, event, "Users can only skip this stop")
+        : check(`engagement.payload.items[${index}].event`, event, "It ticks nothing"),
     ),
   ];
 }

@@ -9,8 +9,8 @@ import { byLanguage, type TextEntry, textPath, withText } from "../texts";
 import { ContentContext } from "./context";
 
 /** Edits a text in the original language, or its translation into `lang`. */
-export function TextInput(props: { entry: TextEntry; lang?: string; hideLabel?: boolean }): ReactNode {
-  const { entry, lang, hideLabel } = props;
+export function TextInput(props: { entry: TextEntry; lang?: string; hideLabel?: boolean; hint?: string }): ReactNode {
+  const { entry, lang, hideLabel, hint } = props;
   const { original } = useContext(ContentContext);
   const texts = byLanguage(entry.value, original);
   const tag = lang ?? original;
@@ -22,7 +22,7 @@ export function TextInput(props: { entry: TextEntry; lang?: string; hideLabel?: 
       path={textPath(entry, tag, original)}
       lang={tag}
       dir="auto"
-      hint={lang && <span className="user-text">{texts.get(original)}</span>}
+      hint={lang ? <span className="user-text">{texts.get(original)}</span> : hint}
       placeholder={lang && "Not translated"}
       value={texts.get(tag) ?? ""}
       onChange={(text) => entry.set(withText(entry.value, tag, text, original))}
@@ -79,6 +79,21 @@ export function OptionInput<T extends string>(
   const { value, set, fallback, ...select } = props;
   return (
     <Select<T> {...select} value={value ?? fallback} onChange={(next) => set(next === fallback ? undefined : next)} />
+  );
+}
+
+/** Selects a value whose default is none of the `options`. `unset` is the label of that default. */
+export function OverrideInput<T extends string>(
+  props: Binding<T | undefined> & { label: string; unset: string; options: Record<NoInfer<T>, string> },
+): ReactNode {
+  const { value, set, unset, options, ...select } = props;
+  return (
+    <Select<string>
+      {...select}
+      options={{ "": unset, ...options }}
+      value={value ?? ""}
+      onChange={(next) => set((next as T) || undefined)}
+    />
   );
 }
 

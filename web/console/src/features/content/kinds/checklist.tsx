@@ -6,11 +6,13 @@ import { at, type Binding, itemsOf } from "../binding";
 import { checkLink, type Inspection } from "../checks";
 import { DisplayCard } from "../fields/DisplayCard";
 import { ItemList } from "../fields/ItemList";
-import { FlagInput, LinkInput, StringInput, TextInput, TextInputs } from "../fields/inputs";
+import { FlagInput, LinkInput, OverrideInput, StringInput, TextInput, TextInputs } from "../fields/inputs";
 import { RequestInput } from "../fields/RequestInput";
 import { newId } from "../ids";
 import type { Checklist, ChecklistItem } from "../payload";
 import { optionalText, requiredText, type TextEntry, withPrefix } from "../texts";
+
+const SIDES = { left: "Left", right: "Right" };
 
 const newItem = (): ChecklistItem => ({ id: newId(), text: "" });
 const itemText = (item: Binding<ChecklistItem>): TextEntry => requiredText("Task", "title", at(item, "text"));
@@ -41,6 +43,7 @@ export function ChecklistFields(checklist: Binding<Checklist>): ReactNode {
           {(item) => <ItemFields {...item} />}
         </ItemList>
         <TextInput entry={thanks} />
+        <OverrideInput label="Side" {...at(checklist, "side")} unset="Start of the reading direction" options={SIDES} />
       </Card>
       <DisplayCard view={checklist} isAlwaysClosable>
         <FlagInput
