@@ -1,27 +1,43 @@
 import type { ReactNode } from "react";
-import { excludesViewers, toggleViewers } from "@/features/targeting/exclusion";
+import { asBuiltIn } from "@/features/content/payload";
+import { hasExclusion, toggleExclusion } from "@/features/targeting/exclusion";
 import { Checkbox } from "@/ui/Field";
 import type { EditorState } from "./useEditor";
 
-const EXCLUDED_HINT =
-  "This is a rule under Audience. Pause the original. If you end it, users who have not finished it get this copy, and if you delete it, everyone does.";
+const VIEWERS = {
+  label: "Exclude users who saw the original",
+  verb: "has not seen",
+  advice: "Pause the original. If you end it, users who have not finished it get this copy.",
+};
+/** A user who is partway through a tour still needs one. */
+const FINISHERS = {
+  label: "Exclude users who completed or dismissed the original",
+  verb: "has not completed or dismissed",
+  advice: "Users who are partway start this copy from its first stop, so end the original.",
+};
 
-/** Offers to keep a copy from the users who saw its original. */
-export function OriginalExclusion({ editor: { work, edit } }: { editor: EditorState }): ReactNode {
+/** Offers to keep a copy from the users who have had its original. */
+export function OriginalExclusion({ editor: { work, definition, edit } }: { editor: EditorState }): ReactNode {
   if (!work.original) return null;
   const { targeting } = work.form;
   const { id, hasHistory } = work.original;
-  const isExcluded = excludesViewers(targeting.audience, id);
-  const audience = hasHistory && toggleViewers(targeting.audience, id);
+  const { label, verb, advice } = asBuiltIn(work.base.engagement.payload)?.kind === "tour" ? FINISHERS : VIEWERS;
+  const isExcluded = hasExclusion(targeting.audience, { id, verb });
+  const audience = hasHistory && toggleExclusion(targeting.audience, { id, verb });
   function describe(): string {
-    if (isExcluded) return EXCLUDED_HINT;
+    if (isExcluded) {
+      const requests = definition.on_request ? " Excluded users cannot open the copy on request either." : "";
+      return `This is a rule under Audience.${requests} ${advice} Deleting or archiving the original erases who has had it, so everyone would get this copy. Archiving is rejected while this copy runs.`;
+    }
     const effect = "Users who completed or dismissed the original get this copy too.";
     if (!hasHistory) return `${effect} An archived or deleted campaign has no record of them.`;
-    return audience ? effect : `${effect} To exclude them, send it to everyone or to users who match valid rules.`;
+    return audience
+      ? `${effect} Archiving the original would erase who they are, so you could not exclude them later.`
+      : `${effect} To exclude them, send it to everyone or to users who match valid rules.`;
   }
   return (
     <Checkbox
-      label="Exclude users who saw the original"
+      label={label}
       hint={describe()}
       disabled={!audience}
       value={isExcluded}

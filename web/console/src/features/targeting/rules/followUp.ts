@@ -22,6 +22,7 @@ export const STATES: Record<string, unknown> = {
   "has completed": "completed",
   "has not completed": { $ne: "completed" },
   "has dismissed": "dismissed",
+  "has not completed or dismissed": { $nin: ["completed", "dismissed"] },
   // A campaign that waits for its page has a state, although the user has not seen it.
   "has not seen": { $nin: ["shown", "in_progress", "completed", "dismissed"] },
 };
