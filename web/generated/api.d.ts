@@ -2240,6 +2240,13 @@ export interface components {
             warnings?: string[];
         };
         State: "queued" | "offered" | "shown" | "in_progress" | "completed" | "dismissed" | "expired" | "withdrawn" | "dropped";
+        StopSummary: {
+            left: number;
+            missing: number;
+            open: number;
+            seen: number;
+            skipped: number;
+        };
         StorageAnswer: {
             bytes: number;
             full: boolean;
@@ -2261,6 +2268,7 @@ export interface components {
                 [key: string]: components["schemas"]["QuestionSummary"];
             };
             responses: number;
+            tour?: components["schemas"]["TourSummary"] | null;
             value?: string | null;
         };
         SurveyPreview: {
@@ -2306,6 +2314,12 @@ export interface components {
             steps: number[];
             waiting: number;
             withdrawn: number;
+        };
+        TourSummary: {
+            completed: number;
+            dismissed: number;
+            stops: components["schemas"]["StopSummary"][];
+            users: number;
         };
         Track: {
             age_ms?: number | null;

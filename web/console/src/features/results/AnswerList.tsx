@@ -1,7 +1,8 @@
 import type { ReactNode } from "react";
 import { languageName } from "@/features/content/payload";
 import { isObject } from "@/lib/json";
-import { extraFields, formatAnswer, formatValue, LANGUAGE, PAGE, questionsOf } from "./questions/model";
+import { extraFields, formatAnswer, formatValue, LANGUAGE, PAGE, questionsOf, stopTitlesOf } from "./questions/model";
+import { describeStops, STOPS } from "./tour/stops";
 
 /** Shows the `data` of a response with the titles of the payload, or as plain keys and values without a payload. */
 export function AnswerList({ data, payload }: { data: unknown; payload?: unknown }): ReactNode {
@@ -9,9 +10,12 @@ export function AnswerList({ data, payload }: { data: unknown; payload?: unknown
   const answered = questionsOf(payload).filter(({ id }) => typeof id === "string" && Object.hasOwn(data, id));
   const language = formatValue(data[LANGUAGE]);
   const page = formatValue(data[PAGE]);
+  const stops = describeStops(data[STOPS], stopTitlesOf(payload));
+  const extra = extraFields(answered, data).filter(([name]) => name !== STOPS || stops.length === 0);
   const entries = [
     ...answered.map((question) => [question.id, question.title, formatAnswer(question, data) || "Skipped"]),
-    ...extraFields(answered, data).map(([name, value]) => [name, name, formatValue(value) || "–"]),
+    ...stops.map(([label, text]) => [`${STOPS} ${label}`, label, text]),
+    ...extra.map(([name, value]) => [name, name, formatValue(value) || "–"]),
     ...(language ? [[LANGUAGE, "Language", languageName(language)]] : []),
     ...(page ? [[PAGE, "Page", page]] : []),
   ];

@@ -75,6 +75,8 @@ export function Comparison(props: {
   campaign: Campaign;
   selection: Selection;
   questions: ResultQuestion[];
+  /** Defaults to the metrics of the questions. */
+  metrics?: Metric[];
 }): ReactNode {
   const [params] = useSearchParams();
   const buttons = buttonsOf(props.questions);
@@ -82,12 +84,15 @@ export function Comparison(props: {
   const by = params.get("split") || (props.campaign.variants?.length && !buttons ? VARIANT : null);
   const split = useSummary(props.campaign, by ? { ...props.selection, by, top: GROUPS_MAX } : null);
   if (!by) return null;
-  const metric = findMetric(params.get("metric"), props.questions);
-  const metrics = [...(buttons ? metricsOf(buttons) : relatedMetrics(metric)), RESPONSES];
-  const hasShares = metrics.some(({ basis }) => basis);
+  const metric = findMetric(params.get("metric"), props.questions, props.metrics);
+  const metrics = props.metrics?.filter(({ subject }) => !subject || subject === metric.subject) ?? [
+    ...(buttons ? metricsOf(buttons) : relatedMetrics(metric)),
+    RESPONSES,
+  ];
+  const basis = metrics.find((one) => one.basis)?.basis;
   const description = buttons
     ? "Numbers of clicks. There are no rates, because only users who click are recorded with their attributes."
-    : metric.subject && `${metric.subject}${hasShares ? " · Percentages are shares of the group's answers" : ""}`;
+    : metric.subject && `${metric.subject}${basis ? ` · Percentages are shares of the group's ${basis}` : ""}`;
   return (
     <Card
       title="Comparison"

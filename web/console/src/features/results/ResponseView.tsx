@@ -5,6 +5,7 @@ import { type UseQueryResult, useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { useSearchParams } from "react-router";
 import type { Campaign } from "@/api/types";
+import { recordsStops } from "@/features/content/payload";
 import { safeName } from "@/lib/files";
 import { ErrorNotice, Notice } from "@/ui/Notice";
 import { commentFieldsOf } from "./comments/fields";
@@ -12,7 +13,7 @@ import { topicsQuery } from "./comments/topics";
 import { assignmentsOf, type CsvFile, Downloads } from "./Downloads";
 import { FilterBar } from "./filters/FilterBar";
 import { type Filters, readFilters, TOPIC } from "./filters/filter";
-import { subjectsOf } from "./filters/subjects";
+import { subjectsOf, tourSubjects } from "./filters/subjects";
 import { requestCsv, type Summary, useHistory, useSummary } from "./queries";
 import { type History, withExtras } from "./questions/history";
 import { questionsOf, type ResultQuestion, stopTitlesOf, VARIANT } from "./questions/model";
@@ -27,8 +28,13 @@ export interface ResponseData {
   attributes: string[];
 }
 
-export function hasResponses({ engagement, responses }: Campaign): boolean {
-  return Boolean(responses) || (questionsOf(engagement?.payload).length > 0 && engagement?.settle_on !== "shown");
+export function hasResponses(campaign: Campaign): boolean {
+  const { engagement, responses } = campaign;
+  return (
+    Boolean(responses) ||
+    recordsStops(campaign) ||
+    (questionsOf(engagement?.payload).length > 0 && engagement?.settle_on !== "shown")
+  );
 }
 
 function selectionName(id: string, { days: { from, to }, conditions }: Filters): string {
@@ -52,19 +58,21 @@ export function ResponseView(props: { campaign: Campaign; children: (data: Respo
   const topics = useQuery({ ...topicsQuery, enabled: hasComments }).data?.topics.map((topic) => topic.name);
   const unknownTopic =
     topics && filters.conditions.find(([name, , value]) => name === TOPIC && value && !topics.includes(value))?.[2];
-  const subjects = subjectsOf(questions, attributes, (hasComments && topics) || []);
+  const stops = stopTitlesOf(payload);
+  const subjects =
+    stops.length > 0 ? tourSubjects(attributes) : subjectsOf(questions, attributes, (hasComments && topics) || []);
   const name = selectionName(campaign.id, filters);
   const files: CsvFile[] = [
     {
       label: "Download spreadsheet",
       fileName: `${name}.csv`,
-      sheet: { questions, isInWords: true },
+      sheet: { questions, stops, isInWords: true },
       request: (signal) => requestCsv(campaign.id, { ...selection, columns: "words" }, signal),
     },
     {
       label: "Export CSV",
       fileName: `responses-${name}.csv`,
-      sheet: { questions, stops: stopTitlesOf(payload) },
+      sheet: { questions, stops },
       request: (signal) => requestCsv(campaign.id, selection, signal),
     },
     ...assignmentsOf(campaign),

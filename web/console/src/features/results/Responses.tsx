@@ -30,6 +30,7 @@ const keyOf = ({ user, window }: ResponseLine): string => `${window} ${user}`;
 
 function ResponseList({ campaign, filters, summary, questions, history }: ResponseData): ReactNode {
   const total = summary.data?.groups[0]?.responses;
+  const tour = campaign.kind === "tour" ? campaign.engagement?.payload : undefined;
   const [cursors, setCursors] = useState<string[]>([]);
   const page = useResponses(campaign, filters.selection, cursors.at(-1));
   const top = useRef<HTMLDivElement>(null);
@@ -99,7 +100,7 @@ function ResponseList({ campaign, filters, summary, questions, history }: Respon
           {() => (
             <CardTable
               label="Responses"
-              columns={responseColumns(lines, questions, history, canDelete ? renderControls : undefined)}
+              columns={responseColumns(lines, questions, history, tour, canDelete ? renderControls : undefined)}
               rows={lines}
               rowKey={keyOf}
               empty={isPastEnd ? "Loading…" : noResponses}

@@ -1,10 +1,14 @@
 import type { ReactNode } from "react";
-import { useSearchParams } from "react-router";
+import { Link, useSearchParams } from "react-router";
+import { useCaller } from "@/api/caller";
 import type { Campaign } from "@/api/types";
 import { Preview } from "@/features/content/Preview";
+import { recordsStops } from "@/features/content/payload";
 import { ExperimentCard } from "@/features/experiments/ExperimentCard";
+import { isEditable } from "@/features/history/stored";
 import { safeName } from "@/lib/files";
 import { plural } from "@/lib/format";
+import { campaignPath } from "@/lib/paths";
 import { Notice } from "@/ui/Notice";
 import { Comparison } from "./Comparison";
 import { buttonsOf, countClicks } from "./clicks";
@@ -22,19 +26,29 @@ import { countRemoved } from "./rates";
 import { hasResponses, type ResponseData, ResponseView } from "./ResponseView";
 import { DeliveryStats, ResponseStats } from "./Stats";
 import { Trend } from "./Trend";
+import { TourResults } from "./tour/TourResults";
 import { VariantClicks } from "./VariantClicks";
 
 /** The Results tab: scores, trend, funnel, questions and preview. */
 export function Results({ campaign }: { campaign: Campaign }): ReactNode {
+  const isTour = campaign.kind === "tour";
+  const canRecord = useCaller().canEdit && isTour && isEditable(campaign) && !recordsStops(campaign);
   return (
     <div className="stack results">
       <EmptyResults campaign={campaign} />
       <ExperimentCard campaign={campaign} />
-      {hasResponses(campaign) ? (
-        <ResponseView campaign={campaign}>{(data) => <ResponseResults {...data} />}</ResponseView>
-      ) : (
-        <DeliveryResults campaign={campaign} />
+      {canRecord && (
+        <p className="muted">
+          This tour does not record its stops. For results by date and attribute,{" "}
+          <Link to={`${campaignPath(campaign.id)}/edit`}>edit it</Link> and select “Record each user's stops”.
+        </p>
       )}
+      {hasResponses(campaign) && (
+        <ResponseView campaign={campaign}>
+          {(data) => (isTour ? <TourResults {...data} /> : <ResponseResults {...data} />)}
+        </ResponseView>
+      )}
+      {(isTour || !hasResponses(campaign)) && <DeliveryResults campaign={campaign} />}
     </div>
   );
 }
@@ -88,12 +102,13 @@ function ResponseResults(data: ResponseData): ReactNode {
   );
 }
 
-/** The results of a campaign without answers, such as a tour. It only has totals, which cannot be filtered. */
+/** The totals of a tour, or of a campaign without answers. They cannot be filtered. */
 function DeliveryResults({ campaign }: { campaign: Campaign }): ReactNode {
   const [params] = useSearchParams();
   const filters = readFilters(params, Date.now());
   const { id, engagement } = campaign;
   const payload = engagement?.payload;
+  const followsResponses = hasResponses(campaign);
   const users = {
     label: "Export CSV",
     fileName: `users-${safeName(id)}.csv`,
@@ -103,10 +118,15 @@ function DeliveryResults({ campaign }: { campaign: Campaign }): ReactNode {
   return (
     <>
       <div className="heading">
-        <p className="muted">The export lists each user's last step, for as long as outcomes are retained.</p>
-        <Downloads files={[users, ...assignmentsOf(campaign)]} />
+        <div>
+          {followsResponses && <h2>All-time totals</h2>}
+          <p className="muted">The export lists each user's last step, for as long as outcomes are retained.</p>
+        </div>
+        <Downloads files={followsResponses ? [users] : [users, ...assignmentsOf(campaign)]} />
       </div>
-      {filters.isActive && <Notice>This campaign has no responses, so the filters in this link do not apply.</Notice>}
+      {filters.isActive && !followsResponses && (
+        <Notice>This campaign has no responses, so the filters in this link do not apply.</Notice>
+      )}
       {questionsOf(payload).length > 0 && (
         <Notice>Button clicks are not counted, because this campaign is completed as soon as it is shown.</Notice>
       )}

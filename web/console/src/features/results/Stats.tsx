@@ -38,7 +38,7 @@ interface ResponseStatsProps {
 }
 
 export function ResponseStats(props: ResponseStatsProps): ReactNode {
-  const { counted, questions, group, total, clicks, filters } = props;
+  const { counted, questions, clicks, filters } = props;
   const headline = headlineOf(questions);
   const buttons = buttonsOf(questions);
   const count = buttons ? clickMetric(buttons) : RESPONSES;
@@ -49,11 +49,9 @@ export function ResponseStats(props: ResponseStatsProps): ReactNode {
   return (
     <div className="stats">
       {headline && <ScoreStat {...props} headline={headline} />}
-      <Stat label={count.label} value={group ? formatMetric(count, group) : NONE}>
-        {filters.isActive ? total && `Of ${formatMetric(count, total)} in total` : "All time"}
+      <CountStat {...props} metric={count}>
         {declines}
-        {filters.days.from || filters.days.to ? <Change {...props} metric={count} /> : <CompareLink {...props} />}
-      </Stat>
+      </CountStat>
       {Object.entries(rates).map(
         ([label, rate], index) =>
           rate && (
@@ -64,6 +62,19 @@ export function ResponseStats(props: ResponseStatsProps): ReactNode {
           ),
       )}
     </div>
+  );
+}
+
+type MetricProps = Pick<ResponseStatsProps, "campaign" | "filters" | "group" | "total"> & { metric: Metric };
+
+export function CountStat({ children, ...props }: MetricProps & { children?: ReactNode }): ReactNode {
+  const { metric, group, total, filters } = props;
+  return (
+    <Stat label={metric.label} value={group ? formatMetric(metric, group) : NONE}>
+      {filters.isActive ? total && `Of ${formatMetric(metric, total)} in total` : "All time"}
+      {children}
+      {filters.days.from || filters.days.to ? <Change {...props} /> : <CompareLink {...props} />}
+    </Stat>
   );
 }
 
@@ -85,7 +96,7 @@ function ScoreStat({ headline, ...props }: ResponseStatsProps & { headline: Head
 }
 
 /** Compares a metric with the previous period, under the same conditions. */
-function Change({ campaign, filters, group, metric }: ResponseStatsProps & { metric: Metric }): ReactNode {
+export function Change({ campaign, filters, group, metric }: MetricProps): ReactNode {
   const now = Date.now();
   const period = previousPeriod(filters.selection, now);
   const start = Date.parse(dayOf(activeTime(campaign, now).from));
@@ -105,7 +116,12 @@ function Change({ campaign, filters, group, metric }: ResponseStatsProps & { met
   if (!data) return error && <p className="text-danger">Could not load the previous period: {error.message}</p>;
   const days = formatDays(from, period.to - 1);
   const previous = metric.read(data.groups[0]);
-  if (previous === null) return <p>No answers in {days}</p>;
+  if (previous === null)
+    return (
+      <p>
+        No {metric.basis ?? "answers"} in {days}
+      </p>
+    );
   const difference = Math.abs(current - previous).toLocaleString("en", { maximumFractionDigits: 2 });
   const change = difference === "0" ? "Unchanged" : `${current > previous ? "Up" : "Down"} ${difference}`;
   return (

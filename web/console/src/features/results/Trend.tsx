@@ -35,6 +35,8 @@ interface TrendProps {
   selection: Selection;
   questions: ResultQuestion[];
   attributes: string[];
+  /** Defaults to the metrics of the questions. */
+  metrics?: Metric[];
 }
 
 const isInterval = (text: string | null): text is Interval => Object.hasOwn(INTERVALS, text ?? "");
@@ -43,7 +45,13 @@ const metricOption = ({ id, label, subject }: Metric): [string, string] => [
   subject ? `${label} · ${subject}` : label,
 ];
 
-export function Trend({ campaign, selection, questions, attributes }: TrendProps): ReactNode {
+export function Trend({
+  campaign,
+  selection,
+  questions,
+  attributes,
+  metrics = allMetrics(questions),
+}: TrendProps): ReactNode {
   const [params, update] = useUrlState();
   const expiredBefore = useExpiredBefore(campaign) ?? 0;
   const active = trendSpan(campaign, selection, Date.now());
@@ -53,13 +61,14 @@ export function Trend({ campaign, selection, questions, attributes }: TrendProps
   const chosen = params.get("interval");
   const interval = isInterval(chosen) ? chosen : intervalFor(spanMs);
   const by = params.get("split") ?? "";
-  const metric = findMetric(params.get("metric"), questions);
+  const metric = findMetric(params.get("metric"), questions, metrics);
   const trend = useSummary(campaign, { ...selection, interval, ...(by && { by, top: SERIES_MAX }) });
   const defaultView = valuesBySize(trend.data?.groups ?? []).length > LINES_MAX ? "table" : "chart";
   const view = (params.get("view") ?? defaultView) === "table" ? "table" : "chart";
-  const metrics = allMetrics(questions).map(metricOption);
+  // A tour does not record the language.
+  const language = campaign.kind === "tour" ? [] : [LANGUAGE];
   const answers = questions.filter(({ type }) => ["rating", "one", "some"].includes(type)).map(splitName);
-  const splits = [...new Set(["", ...attributes, LANGUAGE, ...answers, by])].map(
+  const splits = [...new Set(["", ...attributes, ...language, ...answers, by])].map(
     (name) => [name, splitLabel(name, questions) || "None"] as const,
   );
   const views = { chart: "Chart", table: "Table" };
@@ -69,7 +78,12 @@ export function Trend({ campaign, selection, questions, attributes }: TrendProps
       actions={<Segmented label="View" value={view} options={views} onChange={(view) => update({ view })} />}
     >
       <div className="fields">
-        <Select label="Metric" value={metric.id} options={metrics} onChange={(metric) => update({ metric })} />
+        <Select
+          label="Metric"
+          value={metric.id}
+          options={metrics.map(metricOption)}
+          onChange={(metric) => update({ metric })}
+        />
         <Select label="Interval" value={interval} options={INTERVALS} onChange={(interval) => update({ interval })} />
         <Select label="Split by" value={by} options={splits} onChange={(split) => update({ split })} />
       </div>

@@ -17,6 +17,8 @@ export interface Metric extends Omit<Measure, "read"> {
   /** The title of the question or grid. */
   subject?: string;
   read: (group: Group | undefined) => number | null;
+  /** Returns the denominator of a share that is not of a question's answers. */
+  sizeOf?: (group: Group | undefined) => number;
 }
 
 export const RESPONSES: Metric = {
@@ -42,17 +44,16 @@ export function allMetrics(questions: ResultQuestion[]): Metric[] {
   return [RESPONSES, ...grid, ...questions.flatMap(metricsOf)];
 }
 
-/** Counts the answers from which a metric is computed. */
+/** Counts the answers or users from which a metric is computed. */
 export function countAnswers(
-  { question, rows = question ? [question] : [] }: Metric,
+  { sizeOf, question, rows = question ? [question] : [] }: Metric,
   group: Group | undefined,
 ): number {
-  return sum(rows.map((row) => countsOf(group, row).count));
+  return sizeOf?.(group) ?? sum(rows.map((row) => countsOf(group, row).count));
 }
 
-/** Returns the metric with this ID. The default is the main score, or else the number of responses. */
-export function findMetric(id: string | null, questions: ResultQuestion[]): Metric {
-  const all = allMetrics(questions);
+/** Returns the metric with this ID. The default is the main score, or else the first metric. */
+export function findMetric(id: string | null, questions: ResultQuestion[], all = allMetrics(questions)): Metric {
   const rating = mainRating(questions);
   return (
     all.find((metric) => metric.id === id) ?? all.find(({ question, rows }) => rows || question === rating) ?? RESPONSES

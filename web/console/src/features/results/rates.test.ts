@@ -21,7 +21,8 @@ test("answers without a step count as responses, up to the number shown", () => 
 test("a rate with an unknown count is null", () => {
   expect(responseRate({ ...survey, automatic: false })).toBeNull();
   expect(responseRate({ ...survey, totals: { ...totals, shown: 0 } })).toBeNull();
-  expect(responseRate({ ...survey, kind: "tour", responses: 0 })).toBeNull();
+  expect(responseRate({ ...survey, kind: "tour" })).toBeNull();
+  expect(responseRate({ ...survey, kind: null, responses: 0 })).toBeNull();
   expect(dismissalRate({ ...survey, engagement: { snooze: "1d" } })).toBeNull();
 });
 

@@ -26,7 +26,7 @@ export const formatCounts = ({ count, shown }: Rate): string => `${formatNumber(
 
 export function responseRate({ kind, automatic, responses, totals }: Campaign): Rate | null {
   // The list has no payloads, so only a stored response proves that another kind collects any.
-  const collects = kind === "survey" || (Boolean(responses) && !isMessageKind(kind));
+  const collects = kind === "survey" || (Boolean(responses) && kind !== "tour" && !isMessageKind(kind));
   // Users who ignore a link or a button are never counted.
   if (!collects || automatic === false) return null;
   // Answers that arrive late, or only with a dismissal, finish no step. Nor do partial answers if `steps` is 1.

@@ -25,11 +25,15 @@ export function askedIn({ revision, variant }: ResponseLine, history: History): 
   return (answered?.variants?.find(({ id }) => id === variant) ?? answered)?.questions ?? [];
 }
 
-/** Returns the columns of the responses table. Each response is read against the revision that its user answered. */
+/**
+ * Returns the columns of the responses table. Each response is read against the revision that its user answered.
+ * `tour` is the campaign's payload, if it is a tour.
+ */
 export function responseColumns(
   lines: ResponseLine[],
   questions: ResultQuestion[],
   history: History,
+  tour: unknown,
   renderControls?: (line: ResponseLine) => ReactNode,
 ): (Column<ResponseLine> | false)[] {
   function otherData(line: ResponseLine): unknown {
@@ -61,8 +65,8 @@ export function responseColumns(
       cell: ({ data }) => <div className="user-text">{formatValue(fieldsOf(data)[PAGE])}</div>,
     },
     lines.some((line) => otherData(line) !== null) && {
-      header: "Data",
-      cell: (line) => <AnswerList data={otherData(line)} />,
+      header: tour ? "Stops" : "Data",
+      cell: (line) => <AnswerList data={otherData(line)} payload={tour} />,
     },
     lines.some(({ attributes, data }) => Object.keys(attributes).length > 0 || fieldsOf(data)[LANGUAGE]) && {
       header: "Attributes",

@@ -39,7 +39,10 @@ export function CampaignNotifications({ campaign }: { campaign: Campaign }): Rea
           <p className="muted">An archived campaign gets no new responses.</p>
         ) : (
           <>
-            <p className="muted">Post new responses to a channel in Slack or Microsoft Teams.</p>
+            <p className="muted">
+              Post {campaign.kind === "tour" ? "each completion" : "new responses"} to a channel in Slack or Microsoft
+              Teams.
+            </p>
             <Button ref={addButton} variant="primary" onClick={() => setDialog({ action: "create" })}>
               <Plus /> Add notification
             </Button>

@@ -38,3 +38,21 @@ test("decimal commas find the columns of removed questions and of equal titles",
   const file = await toSpreadsheet(response, { questions: all, stops: [], isInWords: true, locale: "de" }, () => {});
   expect(await file.text()).toContain('0.5;1.5;"2,5";"3,5";4.5');
 });
+
+test("a tour's spreadsheet has a column for each stop", async () => {
+  const rows = [
+    'ann,0,"{""$stops"":[null,""missing""]}",completed',
+    'bob,0,"{""$stops"":[""seen""]}",shown',
+    "eve,0,7,shown",
+  ];
+  const text = ["User,Time (UTC),Answer,Status", ...rows, ""].join("\r\n");
+  const response = new Response(text, { headers: { "content-type": "text/csv" } });
+  const file = await toSpreadsheet(
+    response,
+    { questions: [], stops: ["A", "B"], isInWords: true, locale: "en" },
+    () => {},
+  );
+  expect(await file.text()).toContain(
+    "1. A,2. B,Status\r\nann,0,,Target missing,completed\r\nbob,0,Seen,,shown\r\neve,0,,,shown",
+  );
+});

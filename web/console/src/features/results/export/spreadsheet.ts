@@ -3,13 +3,14 @@
 
 import Papa from "papaparse";
 import { fieldsOf, formatAnswer, own, PAGE, type ResultQuestion } from "../questions/model";
+import { STOP_LABELS, STOPS } from "../tour/stops";
 import { escapeAfterCommas, escapeText } from "./escape";
 
 export interface SheetOptions {
   questions: ResultQuestion[];
   /** The titles of a tour's stops. */
   stops: string[];
-  /** The node's columns are readable already, so none are added. */
+  /** The node's columns are readable already, except for a tour's stops. */
   isInWords?: boolean;
   /** Defaults to the browser's locale. */
   locale?: string;
@@ -22,6 +23,8 @@ const DECIMAL = /^-?\d*\.\d+(?:e[+-]?\d+)?$/i;
 const TITLE_SUFFIX = /(?: \((?:removed|(?:question|revision|variant) [^()]+)\))+$/;
 /** The node replaces a placeholder in a title with its fallback. */
 const PLACEHOLDER = /\{\{[^|{}]*\|?([^{}]*)\}\}/g;
+/** The column in words that has all data of a campaign without questions. */
+const ANSWER_COLUMN = 2;
 const JSON_COLUMNS = ["data", "attributes"];
 
 /** Returns the length of the complete records at the start of `text`. */
@@ -89,6 +92,16 @@ function extendRow(
   return cells;
 }
 
+/** Replaces the JSON in the answer column of a tour with one column per stop. */
+function spreadStops(row: string[], isHeader: boolean, titles: string[]): string[] {
+  const answer = row[ANSWER_COLUMN] ?? "";
+  const stops = [answer.startsWith("{") ? fieldsOf(JSON.parse(answer))[STOPS] : []].flat();
+  const cells = titles.map((title, index) =>
+    isHeader ? `${index + 1}. ${title}` : (own(STOP_LABELS, String(stops[index])) ?? ""),
+  );
+  return row.toSpliced(ANSWER_COLUMN, 1, ...cells);
+}
+
 const stemOf = (title: string): string =>
   title.replace(TITLE_SUFFIX, "").replace(PLACEHOLDER, "$1").replaceAll(" ", "");
 
@@ -117,9 +130,10 @@ export async function toSpreadsheet(
   function convert(row: string[]): string[] {
     header ??= row;
     if (options.isInWords) {
-      if (!hasDecimalComma) return row;
+      const words = options.stops.length > 0 ? spreadStops(row, row === header, options.stops) : row;
+      if (!hasDecimalComma) return words;
       isNumber ??= findNumberColumns(header, options);
-      return row.map((cell, index) =>
+      return words.map((cell, index) =>
         isNumber?.[index] && DECIMAL.test(cell) ? cell.replace(".", ",") : escapeAfterCommas(cell, false),
       );
     }

@@ -3,6 +3,7 @@ import { splitLabel } from "../metrics";
 import { LANGUAGE, OTHER, PAGE, type ResultQuestion } from "../questions/model";
 import { TEXT_CONDITIONS } from "../questions/text";
 import { viewOf } from "../questions/viewOf";
+import { STOPS } from "../tour/stops";
 import { type Condition, type Filter, namesIn, TOPIC } from "./filter";
 
 /** A question, an attribute, the language, the page or the topic, with the conditions that a filter can test. */
@@ -72,6 +73,19 @@ export function subjectsOf(questions: ResultQuestion[], attributes: string[], to
     ...attributes.map(attributeSubject),
   ];
 }
+
+const STOPS_SUBJECT: Subject = {
+  name: `answer.${STOPS}`,
+  label: "Stops",
+  conditions: [
+    { label: "Missed a target", operator: "is", value: "missing" },
+    { label: "Missed no target", operator: "not", value: "missing" },
+    { label: "Skipped a stop", operator: "is", value: "skipped" },
+    { label: "Skipped no stop", operator: "not", value: "skipped" },
+  ],
+};
+
+export const tourSubjects = (attributes: string[]): Subject[] => [STOPS_SUBJECT, ...attributes.map(attributeSubject)];
 
 /** Returns the subject of a link's filter that the dialog does not offer. */
 function unlistedSubject(name: string): Subject {
