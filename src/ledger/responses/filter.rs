@@ -96,6 +96,13 @@ fn parse(json: &RawValue) -> Option<Value> {
     // The JSON is valid, so text without escapes needs no parsing.
     match json.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).filter(|text| !text.contains('\\')) {
         Some(text) => Some(Value::One(Scalar::Text(text.into()))),
-        None => Value::from_json(&serde_json::from_str(json).ok()?),
+        None => {
+            let mut value: serde_json::Value = serde_json::from_str(json).ok()?;
+            // A tour's `$stops` has `null` for a stop that was not recorded.
+            if let Some(items) = value.as_array_mut() {
+                items.retain(|item| !item.is_null());
+            }
+            Value::from_json(&value)
+        }
     }
 }

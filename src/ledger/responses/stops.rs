@@ -1,12 +1,14 @@
 //! Counts the stops of a tour with `record_stops`, whose acks carry `{"$stops": ["seen", "missing", "skipped"]}`.
 //!
-//! A tour has no questions, so its counts use the list of questions in a [`GroupTally`]. The first entry counts users,
-//! and each further entry counts one stop. An earlier release passes these entries on, but does not count them.
+//! The counts are further entries in the questions of a [`GroupTally`], after those of any earlier survey under the same
+//! campaign. The first entry counts users, and each further entry counts one stop. An earlier release passes these
+//! entries on, but does not count them.
 
 use serde_json::value::RawValue;
 
 use super::ResponseRecord;
 use super::json;
+use super::question_map::QuestionMap;
 use super::summary::{GroupTally, slot};
 use crate::ledger::model::State;
 
@@ -46,14 +48,16 @@ pub(crate) struct StopCounts {
 pub(super) struct RecordedStops<'a>(Vec<&'a RawValue>);
 
 impl<'a> RecordedStops<'a> {
-    pub fn read(record: &'a ResponseRecord) -> Option<RecordedStops<'a>> {
-        // The search spares a custom view's summary from parsing its answers.
-        let fields = json::fields(&record.data.as_ref().filter(|data| data.0.contains(&b'$'))?.0);
+    pub fn read(record: &'a ResponseRecord, map: &QuestionMap) -> Option<RecordedStops<'a>> {
+        // These tests spare the summaries of other views from parsing their answers.
+        let data = record.data.as_ref().filter(|data| map.questions.iter().all(|known| known.is_removed) && data.0.contains(&b'$'))?;
+        let fields = json::fields(&data.0);
         serde_json::from_str(json::field(&fields, STOPS_ANSWER)?.get()).ok().map(RecordedStops)
     }
 
-    pub fn count(&self, record: &ResponseRecord, group: &mut GroupTally) {
-        let mut add = |entry: usize, index: usize| *slot(&mut slot(&mut group.questions, entry).counts, index) += 1;
+    pub fn count(&self, record: &ResponseRecord, map: &QuestionMap, group: &mut GroupTally) {
+        let first = map.questions.len();
+        let mut add = |entry: usize, index: usize| *slot(&mut slot(&mut group.questions, first + entry).counts, index) += 1;
         for (stop, value) in self.0.iter().take(STOPS_MAX).enumerate() {
             if let Some(index) = VALUES.iter().position(|known| *known == value.get()) {
                 add(1 + stop, index);
@@ -68,13 +72,15 @@ impl<'a> RecordedStops<'a> {
         if record.state == State::Dismissed {
             add(0, DISMISSED);
         }
-        slot(&mut group.questions, 0).count += 1;
+        slot(&mut group.questions, first).count += 1;
     }
 }
 
 impl TourCounts {
-    pub fn of(group: &GroupTally, stop_count: usize) -> TourCounts {
-        let count = |entry: usize, index: usize| group.questions.get(entry).and_then(|entry| entry.counts.get(index)).copied().unwrap_or(0);
+    /// `question_count` is the number of questions in the campaign's [`QuestionMap`].
+    pub fn of(group: &GroupTally, question_count: usize, stop_count: usize) -> TourCounts {
+        let entries = group.questions.get(question_count..).unwrap_or_default();
+        let count = |entry: usize, index: usize| entries.get(entry).and_then(|entry| entry.counts.get(index)).copied().unwrap_or(0);
         let stop = |entry: usize| StopCounts {
             seen: count(entry, 0),
             missing: count(entry, 1),
@@ -83,7 +89,7 @@ impl TourCounts {
             open: count(entry, OPEN),
         };
         TourCounts {
-            users: group.questions.first().map_or(0, |users| users.count),
+            users: entries.first().map_or(0, |users| users.count),
             completed: count(0, COMPLETED),
             dismissed: count(0, DISMISSED),
             stops: (1..=stop_count).map(stop).collect(),

@@ -149,7 +149,7 @@ pub struct GroupKey {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GroupTally {
     pub responses: u64,
-    /// Indexed like [`QuestionMap::questions`]. May be shorter. For a tour, it has the counts of the stops.
+    /// Indexed like [`QuestionMap::questions`]. May be shorter. The counts of a tour's stops follow.
     pub questions: Vec<QuestionTally>,
 }
 
@@ -245,12 +245,12 @@ impl Tally {
             _ if spec.is_by_client_data() => or_missing(spec.valid_values(&data, &answers)),
             by => group_values(by.and_then(|name| json::field(if is_by_language { &data } else { &attributes }, name))),
         };
-        let stops = if spec.map.questions.is_empty() { RecordedStops::read(record) } else { None };
+        let stops = RecordedStops::read(record, &spec.map);
         for value in values {
             let group = self.groups.entry(GroupKey { period, value }).or_default();
             group.count(&answers);
             if let Some(stops) = &stops {
-                stops.count(record, group);
+                stops.count(record, &spec.map, group);
             }
         }
     }

@@ -3,10 +3,11 @@
 use serde_json::{Value, json};
 
 use super::responses::start_survey;
+use crate::support::api::encode;
 use crate::support::fresh;
 use crate::support::survey::Survey;
 
-/// Starts a tour with two stops, which records them.
+/// Starts a tour with two stops, which records them. Its campaign was a survey first.
 pub(super) async fn start_tour() -> Survey {
     let tour = start_survey().await;
     tour.put_payload(&json!({"kind": "tour", "record_stops": true, "stops": [{"title": "A", "optional": true}, {"title": "B"}]})).await;
@@ -38,7 +39,8 @@ async fn summary_counts_where_users_leave_or_miss_a_target() {
     assert_eq!(free["responses"], 4);
     assert_eq!(free["tour"], json!({"users": 3, "completed": 0, "dismissed": 2, "stops": [stop([1, 0, 1, 1, 0]), stop([1, 0, 0, 1, 0])]}));
     assert_eq!(pro["tour"], json!({"users": 3, "completed": 2, "dismissed": 0, "stops": [stop([2, 0, 0, 0, 0]), stop([1, 1, 0, 0, 1])]}));
-    assert_eq!(pro["questions"], json!({}));
+    let missed = tour.get(&format!("/summary?match={}", encode(r#"{"answer.$stops":"missing"}"#))).await.ok(200);
+    assert_eq!(missed["groups"][0]["tour"]["users"], 1);
     assert_eq!(tour.get("/summary?to=1").await.ok(200)["groups"][0]["tour"]["users"], 0);
     assert_eq!(start_survey().await.get("/summary").await.ok(200)["groups"][0]["tour"], Value::Null);
 }

@@ -165,7 +165,7 @@ pub async fn summary(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reque
         tally.groups.entry(GroupKey::default()).or_default();
     }
     let expired_before = Some(campaigns.expired_before().await?.0).filter(|cutoff| *cutoff > campaign.created_at.0);
-    let stop_count = (campaign.is_tour() && questions.is_empty()).then_some(usize::from(campaign.spec().engagement.steps));
+    let stop_count = campaign.is_tour().then_some(usize::from(campaign.spec().engagement.steps));
     let body = json::line(&SummaryBody { omitted, expired_before, ..SummaryBody::new(questions, stop_count, tally, interval) });
     Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).content_type("application/json").body(body))
 }
@@ -206,7 +206,7 @@ impl SummaryBody {
                 value: key.value.clone(),
                 responses: group.responses,
                 questions: reported.iter().map(summary).collect(),
-                tour: stop_count.map(|count| TourCounts::of(group, count).into()),
+                tour: stop_count.map(|count| TourCounts::of(group, questions.len(), count).into()),
             }
         };
         let progress = reported.iter().map(|(index, question)| {
