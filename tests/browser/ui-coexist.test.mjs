@@ -94,6 +94,35 @@ for (const name of ["radix-menu", "bootstrap-menu", "native-menu"]) {
   }
 }
 
+for (const name of ["radix-menu", "bootstrap-menu", "native-menu"]) {
+  test(`a tour returns to the button of a menu that the user closes: ${name}`, async () => {
+    const stops = [{ target: `#${name}`, title: "Open this", advance: "click" }, { target: ".billing", title: "Your bills" }];
+    await open(libraries, { kind: "tour", if_missing: "show", stops });
+    for (const leave of [() => page.mouse.click(1000, 600), () => control("next").click()]) {
+      await heading("Open this").waitFor();
+      await page.locator(`#${name}`).click();
+      await heading("Your bills").waitFor();
+      await leave();
+    }
+    assert.deepEqual(await said(page), [["it", "shown"], ["it", "step", 1], ["it", "complete"]]);
+  });
+}
+
+for (const name of ["radix-dialog", "bootstrap-dialog", "native-popover"]) {
+  test(`a tour continues in the dialog of its previous stop if a target is missing: ${name}`, async () => {
+    const stops = [{ target: `#${name}`, title: "Open this", advance: "click" }, { target: ".order", title: "Your order" }, { target: "#gone", title: "Gone" }];
+    await open(libraries, { kind: "tour", if_missing: "show", stops });
+    await heading("Open this").waitFor();
+    await page.locator(`#${name}`).click();
+    for (const title of ["Your order", "Gone"]) {
+      await heading(title).waitFor();
+      await control("next").click();
+    }
+    assert.deepEqual((await said(page)).at(-1), ["it", "complete"]);
+    assert.equal(await order().count(), 1);
+  });
+}
+
 test("the app's listeners get clicks on links, and no other input of a view", async () => {
   await open({}, { ...BANNER, buttons: [{ text: "Details", href: "#status" }] });
   await offer(SURVEY, "survey");

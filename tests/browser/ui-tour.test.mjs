@@ -153,7 +153,7 @@ test("the tour of the manual comes to its end on the page to which it leads, and
   await page.evaluate(() => history.pushState({}, "", "/reports"));
   await until("the stop before is elsewhere", async () => (await page.getByRole("button", { name: "Back" }).count()) === 0);
   await page.getByRole("button", { name: "Done" }).click();
-  assert.deepEqual((await said(page)).at(-1), ["it", "complete"]);
+  assert.deepEqual((await said(page)).at(-1), ["it", "complete", { $stops: ["seen", "seen", "seen"] }]);
 });
 
 test("optional stops without a target are skipped, and Next opens a stop's href only from another page", async () => {

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { isTranslucent } from "../src/ui/backdrop.ts";
 import { type Area, type Layout, positionCard } from "../src/ui/card-position.ts";
 import type { Tour } from "../src/ui/payload.ts";
+import { waysOn } from "../src/ui/tour-card.ts";
 import { type Marks, readMarks, type StopEvent, withEvent } from "../src/ui/tour-record.ts";
 import { allowsRescue, chooseRescue, isRescuePage } from "../src/ui/tour-rescue.ts";
 
@@ -45,6 +46,22 @@ test("a rescue repeats a click only once, and respects the app's dialogs", () =>
     [{ isBlocked: true, wasPreviousStopInOverlay: true, canClickAgain: false }, "detach"],
   ] as const) {
     assert.equal(chooseRescue({ ...usual, ...facts }), expected, JSON.stringify(facts));
+  }
+});
+
+test("every rescue has Next", () => {
+  const click = { title: "A", target: "a", advance: "click" } as const;
+  const event = { title: "A", event: "saved" };
+  for (const [stop, rescue, isPreview, expected] of [
+    [{ title: "A" }, undefined, false, { isByClick: false, way: "next" }],
+    [click, undefined, false, { isByClick: true }],
+    [click, undefined, true, { isByClick: true, way: "next" }],
+    [click, "repeat", false, { isByClick: true, way: "next" }],
+    [click, "detach", false, { isByClick: false, way: "next" }],
+    [event, undefined, false, { isByClick: false, way: "skip" }],
+    [event, "detach", false, { isByClick: false, way: "next" }],
+  ] as const) {
+    assert.deepEqual(waysOn(stop, { rescue, isPreview }), expected);
   }
 });
 

@@ -21,15 +21,28 @@ export function findMatches({ target, label }: Locator): Element[] {
   return label && matches.length > 1 ? matches.filter(hasLabel(label)) : matches;
 }
 
+function isMatch(element: Element, { target, label }: Locator): boolean {
+  try {
+    return element.matches(target as string) && (!label || hasLabel(label)(element));
+  } catch {
+    // `findAll` reports the invalid selector.
+    return false;
+  }
+}
+
 /**
  * Returns the match that the user can see, or else the first that scrolling can reveal. `current` stays the target
  * while it is as reachable as any other, so that scrolling through a list does not move the stop. `failed` lists the
  * matches that scrolling did not reveal.
  */
 export function chooseTarget(locator: Locator, current?: Element, failed: readonly Element[] = []): Element | undefined {
+  const isUsable = !!current && isRendered(current) && !failed.includes(current);
+  const isReachable = isUsable && reachOf(current) === 2;
+  // An open stop usually keeps its target, and a search checks every element for a new shadow root.
+  if (isReachable && isMatch(current, locator)) return current;
   const matches = findMatches(locator);
-  const kept = current && matches.includes(current) && isRendered(current) && !failed.includes(current) ? [current] : [];
-  if (kept[0] && reachOf(kept[0]) === 2) return current;
+  const kept = isUsable && matches.includes(current) ? [current] : [];
+  if (isReachable && kept[0]) return current;
   const candidates = [...kept];
   for (const match of matches) if (candidates.length < CANDIDATES_MAX && isRendered(match)) candidates.push(match);
   const untried = failed.length < FAILURES_MAX ? candidates.filter((one) => !failed.includes(one)) : kept;

@@ -6,9 +6,6 @@ import type { Tour } from "./payload.ts";
 /** `repeat` shows the previous stop again, and `detach` shows the current stop without a target. */
 export type Rescue = "repeat" | "detach";
 
-/** A stop may take this long to appear, because the app may still be loading. */
-export const RESCUE_AFTER_MS = 2000;
-
 /** Whether the stop at `index` gets a rescue, once the user has finished this many stops. */
 export const allowsRescue = (tour: Tour, index: number, finished: number): boolean =>
   finished > 0 && (tour.stops[index]?.if_missing ?? tour.if_missing) === "show";

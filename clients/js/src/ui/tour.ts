@@ -2,21 +2,22 @@
  * A tour: one stop after the other, each beside what it is about. That stays usable: it is drawn around, and nothing is laid over it. A stop whose place isn't there yet waits, and leaves the
  * screen free.
  */
-import { findBackdrop, isInOverlay } from "./backdrop.ts";
+import { findBackdrop } from "./backdrop.ts";
 import { chooseTarget } from "./choose.ts";
 import { heading, make, redraw } from "./dom.ts";
-import { containerFor, mustYield, topOverlay } from "./overlays.ts";
 import type { Stop, Tour } from "./payload.ts";
 import { place } from "./place.ts";
 import { watchPopup } from "./popup.ts";
 import { watchPresses } from "./press.ts";
 import { scrollToward, uncover, viewport, visibleBox } from "./sight.ts";
-import { closest, focused, isBarred, openModal } from "./target.ts";
+import { closest, focused, openModal } from "./target.ts";
+import { cardContent } from "./tour-card.ts";
 import { isOwnPage, isStopOn, openPage, withPage } from "./tour-pages.ts";
 import { type Marks, readMarks, type StopEvent, withEvent } from "./tour-record.ts";
-import { allowsRescue, chooseRescue, isRescuePage, RESCUE_AFTER_MS, type Rescue } from "./tour-rescue.ts";
+import { allowsRescue, type Rescue } from "./tour-rescue.ts";
+import { createRescuer, isFree } from "./tour-rescuer.ts";
 import { createTrail } from "./tour-trail.ts";
-import { button, cross, headline, logo, overline, paragraph, picture, type Stage, type View } from "./view.ts";
+import type { Stage, View } from "./view.ts";
 
 /** The card comes when its place has rested for so long, or after so much time in any case. */
 const [REST_MS, PATIENCE_MS] = [90, 1500];
@@ -74,11 +75,7 @@ export function createTour(stage: Stage): View {
   let isLeading = false;
   /** What is shown while the stop cannot appear. */
   let rescue: Rescue | undefined;
-  /** Since when the stop has been unable to appear on `stuckPage`, or 0. */
-  let stuckAt = 0;
-  let stuckPage = "";
-  /** The app's overlay in which the previous stop was finished, and the one in which a card without a target is. */
-  let finishedIn: Element | undefined;
+  /** The app's overlay in which a card without a target is. */
   let overlay: Element | undefined;
   /** Whether the stop's card has appeared without its target, and whether that target was reported as missing. */
   let wasDetached = false;
@@ -92,6 +89,7 @@ export function createTour(stage: Stage): View {
   /** Only later events advance the stop. */
   let eventsBefore = Infinity;
   const trail = isPreview ? undefined : createTrail(`${subject.id}`, () => `${subject.window} ${highest}`);
+  const rescuer = trail && createRescuer(trail);
 
   const payload = (): Tour => subject.payload as Tour;
   const stop = (): Stop => payload().stops[at] as Stop;
@@ -160,9 +158,7 @@ export function createTour(stage: Stage): View {
       trail?.clear();
       return over();
     }
-    const top = isPreview ? undefined : topOverlay(openModal());
-    const anchor = found ?? overlay;
-    finishedIn = top && anchor && isInOverlay(anchor, top) ? top : undefined;
+    rescuer?.finishAt(found ?? overlay);
     at = to;
     if (to > highest) {
       highest = to;
@@ -221,7 +217,8 @@ export function createTour(stage: Stage): View {
   /** Forgets the previous stop. */
   const restart = (): void => {
     [target, wasFocused, failed, absentAt] = [undefined, false, [], 0];
-    [rescue, overlay, stuckAt, wasDetached, wasReported, keepsFocus] = [undefined, undefined, 0, false, false, false];
+    [rescue, overlay, wasDetached, wasReported, keepsFocus] = [undefined, undefined, false, false, false];
+    rescuer?.reset();
     eventsBefore = hasStarted ? (activity?.count() ?? 0) : Infinity;
     begin();
   };
@@ -284,7 +281,7 @@ export function createTour(stage: Stage): View {
     }
     [isThere, hasStarted] = [true, true];
     // A target that scrolling did not reveal must not replace the rescue again.
-    if (!rescue) [failed, stuckAt] = [[], 0];
+    if (!rescue) failed = [];
     trail?.arrive();
     if (record(rescue === "repeat" || (rescue && stop().target) ? "missing" : "seen") && isAcked) ack();
     card.style.visibility = ring.style.visibility = "";
@@ -314,66 +311,15 @@ export function createTour(stage: Stage): View {
   };
 
   const draw = (isNew = false): void => {
-    const speech = speechOf(payload());
-    const { stops, title, closable } = payload();
-    at = Math.min(at, stops.length - 1);
-    const { title: name, text, image, advance, target: selector, event } = drawnStop();
+    at = Math.min(at, payload().stops.length - 1);
     const index = drawnAt();
-    const isByClick = advance === "click" && !!selector && rescue !== "detach";
-    const hint = isByClick && speech.hint("click");
-    const next =
-      event && !rescue
-        ? button(speech.word("skip"), "quiet", "skip", pressSkip)
-        : (!isByClick || isPreview || !!rescue) && button(speech.word(index === stops.length - 1 ? "done" : "next"), "", "next", index < at ? decline : goToNext);
-    const back = hasBack && index > 0 && button(speech.word("back"), "bare", "back", () => go(index - 1));
-    // A user who has just pressed Next must not find Back in its place.
-    const isBackFirst = !!back && !next;
-    if (isBackFirst) back.classList.add("first");
-    const content = [logo(payload()), overline(speech, title), headline(speech, name), paragraph(speech, text), picture(speech, image)];
-    redraw(
-      card,
-      isNew,
-      make("div", { class: "body" }, ...content, !!hint && make("p", { class: "hint", part: "hint" }, hint)),
-      make(
-        "div",
-        { class: "foot end" },
-        stops.length > 1 && make("span", { class: isBackFirst ? "count" : "count first", part: "count" }, `${index + 1} / ${stops.length}`),
-        back,
-        next,
-      ),
-      ...(closable === false ? [] : [cross(speech, close)]),
-    );
-  };
-
-  /** Whether none of the app's overlays keeps a card from a spot. */
-  const isFree = (spot: Element, anchor: Element | undefined): boolean =>
-    !isBarred(anchor) && !mustYield(containerFor(spot, anchor), anchor, openModal());
-
-  /** Returns the rescue that is due for a stop that cannot appear, with the card's spot and its target or overlay. */
-  const findRescue = (path: string): readonly [rescue: Rescue, spot: Element, anchor?: Element] | undefined => {
-    const previous = payload().stops[at - 1];
-    const isNamedByPreviousStop = !!previous && isOwnPage(previous, path);
-    const waitingSince = (stuckPage === page() && stuckAt) || performance.now();
-    stuckAt = 0;
-    if (!isRescuePage({ isNamedByStop: isOwnPage(stop(), path), isOnTrail: trail?.has(page()), isNamedByPreviousStop })) return undefined;
-    const top = topOverlay(openModal());
-    const [spot, beside] = previous ? spotOf(path, at - 1) : [];
-    const isUsable = !!spot && !!beside && isFree(spot, beside) && !beside.matches(":disabled,[aria-disabled=true]");
-    const chosen = chooseRescue({
-      isBlocked: !!top || !isFree(document.documentElement, undefined),
-      wasPreviousStopInOverlay: !!top && (top === finishedIn || (!!beside && isInOverlay(beside, top))),
-      canClickAgain: isUsable && previous?.advance === "click",
-      hasDeclined: !!trail?.hasDeclined(),
-    });
-    if (!chosen) return undefined;
-    [stuckAt, stuckPage] = [waitingSince, page()];
-    if (performance.now() - stuckAt < RESCUE_AFTER_MS) return undefined;
-    return chosen === "repeat" ? [chosen, spot as Element, beside] : [chosen, top ?? document.documentElement, top];
+    const actions = { next: rescue === "repeat" ? decline : goToNext, skip: pressSkip, back: () => go(index - 1), close };
+    redraw(card, isNew, ...cardContent(speechOf(payload()), payload(), { index, rescue, hasBack, isPreview }, actions));
   };
 
   catchUp();
+  hasStarted ||= trail?.has(page()) !== undefined;
   // The page that a form opens may track its event before the tour arrives there.
-  hasStarted ||= trail?.has("") !== undefined;
   if (hasStarted) eventsBefore = 0;
   panel.element.append(ring, card);
   return {
@@ -400,9 +346,10 @@ export function createTour(stage: Stage): View {
       const [own, beside] = spotOf(path, at);
       // A centered stop may explain the dialog that the stop before it has opened.
       const backdrop = stop().target || at === 0 ? undefined : findBackdrop();
-      const isStuck = allowsRescue(payload(), at, highest) && !(own && isFree(own, beside ?? backdrop));
-      if (!isStuck && isThere && !rescue) stuckAt = 0;
-      const [next, spot = own, anchor = next ? undefined : (beside ?? backdrop)] = (isStuck && findRescue(path)) || [];
+      const isStuck = allowsRescue(payload(), at, highest) && !isFree([own, beside ?? backdrop]);
+      if (!isStuck && isThere && !rescue) rescuer?.reset();
+      const due = isStuck && rescuer?.find({ stop: stop(), previous: payload().stops[at - 1], path, page: page(), placePrevious: () => spotOf(path, at - 1) });
+      const [next, spot, anchor] = due || [undefined, own, beside ?? backdrop];
       const parent = !spot && !rescue && panel.isOpen && isThere && target && isOn(path, at) && parentDuringGrace();
       if (parent) return parent;
       const isChanged = next !== rescue;
