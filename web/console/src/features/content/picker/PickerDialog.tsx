@@ -6,7 +6,9 @@ import { Checkbox, TextField } from "@/ui/Field";
 import { ErrorNotice, Notice, type Tone } from "@/ui/Notice";
 import { type Binding, patch } from "../binding";
 import type { Stop } from "../payload";
-import type { Picked } from "./picked";
+import { PageFields } from "./PageFields";
+import { guessVarying, patternOf } from "./pages";
+import { labelAfterPick, type Picked } from "./picked";
 import { isRunning, type PickerStatus, startPicker, usePicker } from "./usePicker";
 
 const MESSAGES: Record<PickerStatus["phase"], [Tone, string]> = {
@@ -26,13 +28,17 @@ const MESSAGES: Record<PickerStatus["phase"], [Tone, string]> = {
 export function PickerDialog({ stop, onClose }: { stop: Binding<Stop>; onClose: () => void }): ReactNode {
   const [user, setUser] = useState(readTestUser);
   const [setsPages, setSetsPages] = useState(!stop.value.where);
+  const [marked, setMarked] = useState<boolean[]>();
   const start = useMutation({ mutationFn: startPicker, onSuccess: (run) => rememberTestUser(run.user) });
   const { status, error } = usePicker(start.data);
   const picked = status?.picked;
   const isStarted = status && isRunning(status) && start.data?.user === user.trim();
+  const varying = marked ?? guessVarying(picked?.page ?? "", start.data?.user ?? "", picked?.records ?? []);
+  const pages = picked?.page && patternOf(picked.page, varying);
 
-  function apply({ selector, pages }: Picked): void {
-    stop.set(patch(stop.value, { target: selector, where: (setsPages && pages) || stop.value.where }));
+  function apply({ target, label }: Picked): void {
+    const where = (setsPages && pages) || stop.value.where;
+    stop.set(patch(stop.value, { target, label: labelAfterPick(stop.value.label, label), where }));
     onClose();
   }
 
@@ -45,11 +51,13 @@ export function PickerDialog({ stop, onClose }: { stop: Binding<Stop>; onClose: 
       <TextField label="User ID" hint="Your own ID in your app." autoCapitalize="off" value={user} onChange={setUser} />
       {status && (
         <Notice tone={MESSAGES[status.phase][0]}>
-          {MESSAGES[status.phase][1]} {picked && <code>{picked.selector}</code>}
+          {MESSAGES[status.phase][1]} {picked && <code>{picked.target}</code>}
+          {picked?.label && ` with the label “${picked.label}”. If your app has other languages, add its translations.`}
         </Notice>
       )}
-      {picked?.pages && (
-        <Checkbox label={`Show this stop on ${picked.pages}`} value={setsPages} onChange={setSetsPages} />
+      {pages && <Checkbox label={`Show this stop on ${pages}`} value={setsPages} onChange={setSetsPages} />}
+      {setsPages && picked?.page && varying.length > 0 && (
+        <PageFields page={picked.page} varying={varying} onChange={setMarked} />
       )}
       <ErrorNotice error={error} />
     </Dialog>
