@@ -86,7 +86,7 @@ test("React and Tailwind: the picker loads on demand, and its selectors survive 
     [button(page, "Upgrade"), "#plan button"],
     [button(page, "Archive"), ".archive"],
     [page.getByTitle("Chart"), "iframe", /cannot point inside a frame/],
-    [page.getByText("Second"), "li:nth-of-type(2)", /position/],
+    [page.getByText("Second"), "li", /by its label, “Second”.*other languages/],
   ];
   const picked = [];
   for (const [element, ending, warning = /^$/] of cases) {
@@ -143,6 +143,111 @@ test("Radix, Bootstrap and native menus and dialogs stay open while picking", as
   assert.deepEqual(errors, []);
 });
 
+/** Opens `html` at `path` below a page of its own, with the picker. `{root}` stands for that page's path. */
+async function openPicker(t, user, html, path = "") {
+  const script = `document.body.innerHTML = document.body.innerHTML.replaceAll("{root}", location.pathname);
+    history.replaceState(null, "", location.pathname + "${path}");
+    for (const host of document.querySelectorAll("[data-inside]")) {
+      host.attachShadow({ mode: "open" }).innerHTML = host.dataset.inside;
+      host.removeAttribute("data-inside");
+    }`;
+  const policy = `default-src 'self' 'unsafe-inline' ${nodes.join(" ")}`;
+  const { page } = await openApp(t, { html, script, policy, tag: moduleTag(user) });
+  await callPicker("POST", user);
+  await toolbar(page).waitFor();
+  return page;
+}
+
+/** Picks each element by its title, and checks the selector and the warning. */
+async function expectPicks(page, cases) {
+  for (const [title, selector, warning = /^$/] of cases) {
+    await point(page.getByTitle(title, { exact: true }));
+    assert.equal(await selectorIn(page), selector, title);
+    assert.match(await toolbar(page).locator(".warning").textContent(), warning, title);
+  }
+}
+
+test("the picker selects the control that a user would operate", async (t) => {
+  const pager = "<button class=previous>Previous</button><button class=next title=TITLE>Next</button>";
+  const page = await openPicker(
+    t,
+    "eve",
+    `<tool-button id=save data-inside="<button class=control>Save</button>"></tool-button>
+    <tool-button id=run data-inside="<button class=control><b title=component>Run</b></button>"></tool-button>
+    <page-links id=upper data-inside="${pager}"></page-links>
+    <page-links id=lower data-inside="${pager.replace("TITLE", "inner")}"></page-links>
+    <page-links data-inside="${pager}"></page-links>
+    <page-links data-inside="<button>Cut</button><button title=labelled>Paste</button>"></page-links>
+    <div id=mute role=switch><b title=role>Mute</b></div>
+    <label id=agree><input type=checkbox hidden><b title=label>Agree</b></label>
+    <div id=card style="cursor: pointer"><p><b title=cursor>Open</b></p></div>
+    <div id=chip tabindex=0><b title=focusable>Filter</b></div>
+    <div id=sort role=button>Sort <p style="position: absolute; top: 400px"><b id=newest title=popup>Newest</b></p></div>
+    <main tabindex=-1><h2 id=intro title=heading>Intro</h2><button>Close</button></main>`,
+  );
+  await expectPicks(page, [
+    ["component", "#run"],
+    ["inner", ":host(#lower) .next"],
+    ["labelled", ":host(page-links) button", /label, “Paste”/],
+    ["role", "#mute"],
+    ["label", "#agree"],
+    ["cursor", "#card"],
+    ["focusable", "#chip"],
+    ["popup", "#newest"],
+    ["heading", "#intro"],
+  ]);
+  await point(button(page, "Next").last());
+  assert.equal(await selectorIn(page), "body > page-links:nth-of-type(3)");
+});
+
+test("selectors leave out the author's data, and prefer a label to a position", async (t) => {
+  const page = await openPicker(
+    t,
+    "fay",
+    `<nav id=tabs><a href="{root}/work/fay/shop" title=own>Code</a> <a href="{root}/work/fay/shop/wiki" title=tab>Wiki</a></nav>
+    <button id=fay-menu data-item=shop data-space=work class=account title=attributes>Account</button>
+    <p><button class="invite desktop" title=copy>Invite</button></p><p hidden><button class="invite mobile">Invite</button></p>
+    <ul id=menu><li><button>Pages</button><li><button title=count>Inbox (3)</button>
+      <li><button title=opener>More <ul hidden><li>Users</ul></button><li><button title=fay>Fay Miller</button></ul>
+    <table id=orders><tr><td><a href=/orders/17 title=record>Lamp</a><tr><td><a href=/orders/18>Desk</a></table>`,
+    "/work/fay/shop",
+  );
+  await expectPicks(page, [
+    ["tab", '[href$="/wiki"]'],
+    ["own", "a", /label, “Code”/],
+    ["attributes", ".account"],
+    ["copy", ".invite"],
+    ["opener", "#menu button", /label, “More”/],
+    ["fay", "#menu > li:nth-of-type(4) > button", /position/],
+    ["record", '[href^="/orders/"]', /first visible/],
+  ]);
+  await pickInApp(page.getByTitle("count"));
+  const { page: _, ...result } = await resultOf("fay");
+  // An older console reads only `selector`.
+  assert.deepEqual(result, { selector: "#menu > li:nth-of-type(2) > button", target: "#menu button", label: "Inbox" });
+});
+
+test("the console asks which parts of the address vary, and stores the label of the latest pick", async (t) => {
+  const editor = await openConsole(t, browser, node, { path: "/new?template=tour", reducedMotion: "reduce" });
+  const stop = editor.getByRole("group", { name: "stop 1", exact: true });
+  const html = '<a href="{root}/acme">acme</a> <p id=menu><button>Pages</button><button>Reports</button></p>';
+  const page = await openPicker(t, "gus", html, "/acme/sales/7");
+  const root = `/${new URL(page.url()).pathname.split("/")[1]}`;
+  await button(page, "Cancel").click();
+  const dialog = await startPicking(stop, "gus");
+  await pickInApp(button(page, "Reports"));
+  await expectText(dialog, `Next cannot open ${root}/*/sales/* for other users`);
+  await checkPage(editor, "picker-address");
+  for (const part of ["/acme", "/7"]) await field(dialog, part).uncheck();
+  await expectText(dialog, `Next sends other users to ${root}/acme/sales/7.`);
+  await field(dialog, "/sales").press("Space");
+  await button(dialog, "Use element").click();
+  assert.equal(await field(stop, "Pages of this stop").inputValue(), `${root}/acme/*/7`);
+  assert.equal(await field(stop, "Target label").inputValue(), "Reports");
+  await pickTarget(stop, "gus", link(page, "acme"));
+  assert.equal(await field(stop, "Target label").inputValue(), "");
+});
+
 test("a classic script loads the picker from the node, and the keyboard operates it", async (t) => {
   const { page, errors, loads } = await openApp(t, {
     html: `<form id="tools"><button id="save">Save</button><span id="card">
@@ -173,7 +278,7 @@ test("the console fills in a stop from the app, and reports each other ending", 
   const dialog = await startPicking(stop, "dee");
   await expectText(dialog, "Waiting for your app");
   const { page } = await openApp(t, {
-    html: '<a id="team">Team</a><p>One</p><p>Two</p>',
+    html: '<a id="team">Team</a><hr><hr>',
     script: `team.href = location.pathname + "/teams/42?secret=1";
       addEventListener("engage", (event) => { window.client = event.detail; });`,
     tag: moduleTag("dee"),
@@ -190,7 +295,7 @@ test("the console fills in a stop from the app, and reports each other ending", 
   await button(dialog, "Use element").click();
   assert.equal(await field(stop, "Target").inputValue(), "#team");
   assert.equal(await field(stop, "Pages of this stop").inputValue(), pages);
-  await pickTarget(stop, "dee", page.getByText("Two"));
+  await pickTarget(stop, "dee", page.locator("hr").last());
   await expectText(stop, "depends on the element's position");
 
   await button(stop, "Pick element").click();

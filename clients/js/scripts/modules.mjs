@@ -1,7 +1,6 @@
 /**
  * Builds the npm package's modules: one unminified file per entry and module format, each with a source map.
  */
-import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 
@@ -10,9 +9,6 @@ const root = fileURLToPath(new URL("..", import.meta.url));
 /** Frameworks that render on a server leave the React entries to the browser. */
 const USE_CLIENT = '"use client";';
 
-const finderLicense = readFileSync(`${root}node_modules/@medv/finder/LICENSE`, "utf8");
-export const PICKER_BANNER = `/*! Includes @medv/finder.\n\n${finderLicense}*/`;
-
 const ENTRIES = [
   { name: "index", source: "index.ts" },
   { name: "visitors", source: "visitors.ts" },
@@ -20,7 +16,7 @@ const ENTRIES = [
   { name: "hooks", source: "hooks.ts", banner: USE_CLIENT },
   { name: "testing", source: "testing.ts" },
   { name: "ui", source: "ui/index.ts" },
-  { name: "engage-picker", source: "picker/index.ts", banner: PICKER_BANNER },
+  { name: "engage-picker", source: "picker/index.ts" },
 ];
 
 /**

@@ -1,11 +1,13 @@
 /**
  * The entry of `engage-picker.js`. A tour's author selects an element, and the delivery completes with
- * `{selector, page}`.
+ * `{selector, page}`. If a label can replace the selector's position, the result also has `label` and its `target`,
+ * which an older console ignores. `records` lists the segments of `page` that name the author's records.
  */
 import type { Delivery } from "../types.ts";
 import { focused } from "../ui/target.ts";
 import { barePath, isHashRoute } from "../ui/where.ts";
-import { ARROW_KEYS, isPickable, parentOf, pointedAt } from "./elements.ts";
+import { recogniseAuthor } from "./author.ts";
+import { ARROW_KEYS, isPickable, parentOf, pointedAt, readLinks, withWrapper } from "./elements.ts";
 import { describe } from "./selector.ts";
 import { createSheet, PAGE_CSS } from "./styles.ts";
 import { createToolbar, type PickerState } from "./toolbar.ts";
@@ -33,8 +35,11 @@ const isInView = (event: Event): boolean =>
  */
 const wherePatternOf = (path: string): string => barePath(path) + (isHashRoute(path) ? "" : (/^#!?\/[^?]*/.exec(location.hash)?.[0] ?? ""));
 
-/** Runs the picker until the delivery ends or `stopped` aborts. `path` returns the app's current path. */
-export function pick(delivery: Delivery, path: () => string, stopped: AbortSignal): void {
+/**
+ * Runs the picker until the delivery ends or `stopped` aborts. `path` returns the app's current path. Older views pass
+ * no `user`.
+ */
+export function pick(delivery: Delivery, path: () => string, stopped: AbortSignal, user?: string): void {
   if (stopped.aborted || delivery.signal.aborted) return;
   const lifetime = new AbortController();
   const input = new AbortController();
@@ -58,8 +63,16 @@ export function pick(delivery: Delivery, path: () => string, stopped: AbortSigna
 
   function select(element: Element | null | undefined): void {
     if (!element || !isPickable(element)) return;
-    state.selected = { element, page: wherePatternOf(path()), ...describe(element) };
+    const page = wherePatternOf(path());
+    const author = recogniseAuthor({ user, path: page, links: readLinks() });
+    const records = author.records.filter((name) => author.segments.includes(name));
+    state.selected = { page, records, ...describe(element, author) };
     update();
+  }
+
+  function selectFocused(): void {
+    const element = focused();
+    select(element && withWrapper(element));
   }
 
   function setBrowsing(isBrowsing: boolean): void {
@@ -71,11 +84,11 @@ export function pick(delivery: Delivery, path: () => string, stopped: AbortSigna
 
   function confirm(): void {
     if (!state.selected?.selector) return;
-    const { selector, page } = state.selected;
+    const { selector, page, labelled, records } = state.selected;
     releasePage();
     toolbar.finish("Sending…");
     void delivery
-      .complete({ selector, page })
+      .complete({ selector, page, ...labelled, ...(records.length > 0 && { records }) })
       .then(() => toolbar.finish("Element picked. Return to the Engage console."))
       .catch((error: Error) => toolbar.finish(`The element was not sent: ${error.message}`))
       .finally(() => setTimeout(close, FINAL_MESSAGE_MS));
@@ -92,7 +105,7 @@ export function pick(delivery: Delivery, path: () => string, stopped: AbortSigna
     const isForBrowser = event.ctrlKey || event.metaKey || /^(Tab|Page.+|F\d+)$/.test(key);
     if (event.altKey && event.code === "KeyP") {
       setBrowsing(!state.isBrowsing);
-      if (!state.isBrowsing) select(focused());
+      if (!state.isBrowsing) selectFocused();
     } else if (state.isBrowsing || isForBrowser) return;
     else if (move) {
       const next = move(state.selected?.element ?? document.body);
@@ -118,7 +131,7 @@ export function pick(delivery: Delivery, path: () => string, stopped: AbortSigna
     if (type === "pointermove") state.hovered = pointedAt(event as PointerEvent);
     // A disabled control gets no click event.
     if (type === "pointerup") select(pointedAt(event as PointerEvent));
-    if (type === "keyup" && (event as KeyboardEvent).key === "Tab") select(focused());
+    if (type === "keyup" && (event as KeyboardEvent).key === "Tab") selectFocused();
   }
 
   closeLatest?.();

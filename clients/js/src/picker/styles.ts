@@ -9,8 +9,11 @@ export function createSheet(css: string): CSSStyleSheet {
   return sheet;
 }
 
-/** Applies to the page while picking. A click inside a frame could not be intercepted. */
-export const PAGE_CSS = `* { cursor: crosshair !important } ${FRAMES} { pointer-events: none !important }`;
+/**
+ * Applies to the page while picking. Controls keep their own cursor, which identifies them. A click inside a frame
+ * could not be intercepted.
+ */
+export const PAGE_CSS = `:root { cursor: crosshair } ${FRAMES} { pointer-events: none !important }`;
 
 export const TOOLBAR_CSS = `
 :host { all: initial !important; display: contents !important }

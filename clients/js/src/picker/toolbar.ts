@@ -15,7 +15,7 @@ const ATTACH_EVERY_MS = 100;
 export interface PickerState {
   isBrowsing: boolean;
   hovered?: Element;
-  selected?: Description & { readonly element: Element; readonly page: string };
+  selected?: Description & { readonly page: string; readonly records: readonly string[] };
 }
 
 interface Actions {
@@ -97,7 +97,7 @@ export function createToolbar(state: Readonly<PickerState>, actions: Actions, si
         ? "Go to the page, or open the menu. Then choose Pick."
         : "Click the element for this stop. Choose Browse to use your app first.";
       status.replaceChildren(
-        selected ? make("code", {}, selected.selector) : instruction,
+        selected ? make("code", {}, selected.labelled?.target ?? selected.selector) : instruction,
         make("p", { class: "warning" }, selected?.warning),
       );
       keys.textContent = isBrowsing

@@ -9,10 +9,10 @@ import { importPicker } from "./import-picker.ts";
 export const isPicker = ({ id, payload }: Delivery): boolean =>
   id === "engage:picker" && (payload as { kind?: unknown } | null)?.kind === "picker";
 
-export async function loadPicker(delivery: Delivery, path: () => string, stopped: AbortSignal): Promise<void> {
+export async function loadPicker(delivery: Delivery, path: () => string, stopped: AbortSignal, user?: string): Promise<void> {
   try {
     const picker = await importPicker();
-    picker.pick(delivery, path, stopped);
+    picker.pick(delivery, path, stopped, user);
   } catch (error) {
     complain(error);
     void delivery.complete({ error: "load_failed" });

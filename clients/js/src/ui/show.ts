@@ -248,7 +248,7 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
 
   const take = (delivery: Delivery): void => {
     if (items.has(delivery)) return;
-    if (isPicker(delivery)) return void loadPicker(delivery, path, signal);
+    if (isPicker(delivery)) return void loadPicker(delivery, path, signal, engage.user);
     const { payload, requested } = delivery;
     // A repeated request replaces the campaign's finished view.
     if (requested) [...items.values()].filter((one) => one.delivery.id === delivery.id && isOver(one)).forEach(end);

@@ -1,0 +1,82 @@
+/**
+ * The picker recognises the author's data, and the names that are the same for every user.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { isPersonalName, isPersonalText, type Link, recogniseAuthor } from "../src/picker/author.ts";
+import { linkSelectors } from "../src/picker/links.ts";
+import { isStableAttribute, isStableClass } from "../src/picker/names.ts";
+
+const link = (path: string, text: string, place: Link["place"] = "content"): Link => ({ path, text, place });
+
+test("links reveal the names of records", () => {
+  const cases: [Link, records: string[]][] = [
+    [link("/acme/shop/issues/7", "acme/shop#7"), ["acme", "shop"]],
+    [link("/acme/shop", "shop"), ["shop"]],
+    [link("/acme", "acme", "navigation"), ["acme"]],
+    [link("/ann/blog", "blog", "navigation"), ["blog"]],
+    [link("/acme/wiki", "wiki", "navigation"), []],
+    [link("/acme/reports", "Reports"), []],
+    [link("/pages/3/edit", "Our team", "row"), ["Our team"]],
+    [link("/pages/3", "Our team", "breadcrumb"), ["Our team"]],
+    [link("/pages", "Pages", "breadcrumb"), []],
+  ];
+  for (const [one, records] of cases) {
+    assert.deepEqual(recogniseAuthor({ user: "ann", path: "/acme/reports", links: [one] }).records, records, one.path);
+  }
+});
+
+test("names and texts with the author's data are personal", () => {
+  const author = recogniseAuthor({ user: "ann@example.com", path: "/ann/reports/17", links: [] });
+  const cases: [value: string, asName: boolean, asText: boolean][] = [
+    ["user-ann", true, true],
+    ["menuAnn", true, true],
+    ["banner", false, false],
+    ["row-17", true, true],
+    ["row-1", false, false],
+    ["Reports", true, false],
+    ["budget.xlsx", false, true],
+    ["bob@example.com", false, true],
+  ];
+  for (const [value, ...expected] of cases) {
+    assert.deepEqual([isPersonalName(value, author), isPersonalText(value, author)], expected, value);
+  }
+});
+
+test("a link's selectors have only the stable parts of its address", () => {
+  const workspace = ["billing", "people", "projects"].map((name) => link(`/acme/${name}`, "Tab"));
+  const cases: [path: string, href: string, selectors: string[], links?: Link[]][] = [
+    ["/", "/reports", ['[href="/reports"]']],
+    ["/reports", "/reports", ['[href="/reports"]']],
+    ["/reports", "/", ['[href="/"]']],
+    ["/", "#", []],
+    ["/acme/shop", "/acme/shop/issues/", ['[href$="/issues/"]']],
+    ["/acme/shop", "/acme/shop", []],
+    ["/acme/shop", "/acme/shop.rss", []],
+    ["/", "/ann/settings", ['[href$="/settings"]']],
+    ["/", "/ann?tab=stars", ['[href$="?tab=stars"]']],
+    ["/", "/acme/billing", ['[href$="/billing"]'], workspace],
+    ["/", "/pages/3/copy/?next=%2F3", ['[href*="/copy/?"]', '[href^="/pages/"]']],
+    ["/", "https://acme.example.com/help", ['[href$="/help"]']],
+    ["/#/acme", "#/acme/people", ['[href$="/people"]']],
+    ["/", '/a"b', []],
+  ];
+  for (const [path, href, selectors, links = []] of cases) {
+    assert.deepEqual(linkSelectors(href, "Reports", recogniseAuthor({ user: "ann", path, links })), selectors, href);
+  }
+});
+
+test("classes and attributes of a state, a look or a language are not stable", () => {
+  const stable = ["export", "js-export", "w-dropdown__toggle", "jp-ToolbarButton", "MuiTab-root"];
+  const unstable = ["is-new", "lm-mod-current", "tw-flex", "mx-auto", "primary", "only-mobile", "abXcd", "sc-bdVaJa"];
+  assert.deepEqual([...stable, ...unstable].filter(isStableClass), stable);
+  const attributes: [name: string, value: string, isStable: boolean][] = [
+    ["data-command", "docmanager:save", true],
+    ["data-tooltip-content", "Settings", false],
+    ["data-menu-placement-value", "top", false],
+    ["data-workspace", "acme", false],
+    ["type", "submit", true],
+    ["type", "button", false],
+  ];
+  for (const [name, value, isStable] of attributes) assert.equal(isStableAttribute(name, value), isStable, name);
+});
