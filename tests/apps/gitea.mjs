@@ -7,10 +7,8 @@ import { PASSWORD, prepareServer } from "./server.mjs";
 
 const REPOSITORIES = { ann: ["handbook", "scripts", "website"], bob: ["billing", "invoices"] };
 
-/** CI may run as root, which Gitea rejects by default. */
 const configuration = ({ port, origin, folder }) => `
 WORK_PATH = ${folder}
-I_AM_BEING_UNSAFE_RUNNING_AS_ROOT = true
 [server]
 HTTP_ADDR = 127.0.0.1
 HTTP_PORT = ${port}
@@ -29,6 +27,8 @@ async function start() {
   const server = await prepareServer();
   const config = ["--config", join(server.folder, "app.ini")];
   await writeFile(config[1], configuration(server));
+  // Gitea does not run as root.
+  await server.leaveRoot();
   await server.run("gitea", [...config, "migrate"]);
   for (const user of Object.keys(REPOSITORIES)) {
     const account = ["--username", user, "--password", PASSWORD, "--email", `${user}@example.com`];

@@ -10,6 +10,7 @@ import { until } from "../browser/lib/wait.mjs";
 export const PASSWORD = "only-for-these-tests-1";
 
 const START_DEADLINE_MS = 120_000;
+const NOBODY = 65_534;
 
 /** Reserves a port and a folder. The app's commands inherit no variables, and so no proxy. */
 export async function prepareServer(variables) {
@@ -22,6 +23,13 @@ export async function prepareServer(variables) {
     origin,
     folder,
     run: (command, args) => promisify(execFile)(command, args, options),
+
+    /** Runs the later commands as `nobody` if the tests run as root. That user must be able to read the program. */
+    async leaveRoot() {
+      if (process.getuid() !== 0) return;
+      await this.run("chown", ["-R", `${NOBODY}:${NOBODY}`, folder]);
+      Object.assign(options, { uid: NOBODY, gid: NOBODY });
+    },
 
     /** Starts the server, waits until it accepts requests, and returns a function that stops it. */
     async start(command, args) {

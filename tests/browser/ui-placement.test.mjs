@@ -40,6 +40,13 @@ for (const [name, html] of Object.entries(LISTS)) {
   });
 }
 
+test("a card leaves the menu around its target free", async () => {
+  await live.put({ kind: "tour", stops: [{ target: "li", title: "Start here" }] });
+  const page = await live.open({ html: "<nav><ul><li>Pages</li><li>Users</li><li>Reports</li></ul></nav>", css: "nav { width: 200px }" });
+  await sees(page, "Start here");
+  assert.ok(await isClickable(page, "nav li"));
+});
+
 test("a card takes its side, finds its target by label, and says what to click", async () => {
   const stops = [{ title: "Welcome" }, { target: "nav button", label: { de: "Berichte", en: "reports" }, side: "left", title: "Reports", advance: "click" }];
   await live.put({ kind: "tour", stops });

@@ -35,7 +35,8 @@ export function labelsOf(element: Element): string[] {
     words,
     element.getAttribute("aria-label"),
     textOf(element.getAttribute("aria-labelledby")?.split(/\s+/).map((id) => root.getElementById(id)) ?? []),
-    textOf([...((element as HTMLInputElement).labels ?? [])]),
+    // `labels` searches the whole page, which is too slow for every button of a long table.
+    element.matches("input,select,textarea") ? textOf([...((element as HTMLInputElement).labels ?? [])]) : null,
     element.matches("input:is([type=submit],[type=button],[type=reset])") ? (element as HTMLInputElement).value : null,
     ...["title", "alt", "placeholder"].map((name) => element.getAttribute(name)),
     ...["aria-label", "title", "alt"].map((name) => named?.getAttribute(name)),

@@ -28,16 +28,20 @@ function expandedBy(target: Element): Element[] {
   return ids.flatMap((id) => (target.getRootNode() as Document).getElementById(id) ?? []);
 }
 
-/** Returns a function that measures the target's open list. */
-export function watchPopup(target: Element): () => Box | undefined {
+/**
+ * Returns a function that measures the list that the target has opened, or else the menu around the target. The card may
+ * cover that menu if the author has chosen a side.
+ */
+export function watchPopup(target: Element, hasSide: boolean): () => Box | undefined {
   // Some apps position all their panels absolutely, so a floating element counts only if it is new.
   const panels = floatingBeside(target).filter((one) => !isWithin(one, target) && !one.matches(LIST));
+  const menu = hasSide ? null : target.closest(`${LIST},nav ul`);
   let popup: Element | undefined;
   let searchedVersion: number | undefined;
   return () => {
     if (searchedVersion !== pageVersion()) {
       searchedVersion = pageVersion();
-      const candidates = [...expandedBy(target), ...floatingBeside(target).filter((one) => !panels.includes(one)), target.closest(LIST)];
+      const candidates = [...expandedBy(target), ...floatingBeside(target).filter((one) => !panels.includes(one)), menu];
       popup = candidates.find((one): one is Element => !!one && isRendered(one));
     }
     return popup && isRendered(popup) ? popup.getBoundingClientRect() : undefined;

@@ -234,7 +234,7 @@ export function createTour(stage: Stage): View {
   const position = (now: number): void => {
     const visible = target && visibleBox(target);
     [wasVisible, placedAt] = [!!visible, now];
-    measurePopup ??= target && watchPopup(target);
+    measurePopup ??= target && watchPopup(target, !!drawnStop().side);
     place(card, ring, { target: visible ?? target?.getBoundingClientRect(), side: drawnStop().side, popup: measurePopup?.() }, visible);
   };
 
