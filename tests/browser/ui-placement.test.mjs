@@ -88,14 +88,15 @@ for (const [name, [dialog, css]] of Object.entries(DIALOGS)) {
   });
 
   test(`a tour and a requested survey appear in a plain dialog ${name}`, async () => {
-    await live.put({ kind: "tour", stops: [{ target: "#add", title: "Add one", advance: "click" }, { title: "Fill it in" }, { target: "#save", title: "Save it" }] });
+    await live.put({ kind: "tour", stops: [{ target: "#add", title: "Add one", advance: "click" }, { target: "#save", title: "Save it" }, { title: "Fill it in" }] });
     await live.put(SURVEY, { name: "feedback", on_request: "once", automatic: false });
     const page = await live.open(options);
     await sees(page, "Add one");
     await page.locator("#add").click();
-    await sees(page, "Fill it in");
-    await press(page, "next");
     await sees(page, "Save it");
+    assert.equal(await page.locator("engage-view [name=back]").count(), 0, "the previous target is behind the dialog");
+    await press(page, "next");
+    await sees(page, "Fill it in");
     await press(page, "next");
     await page.evaluate((id) => engage.request(id), live.idOf("feedback"));
     await page.getByRole("textbox").click();

@@ -78,6 +78,31 @@ test("a closed menu repeats the stop that opens it, also after a reload", async 
   await recorded(1, "seen", "seen");
 });
 
+for (const [event, activate] of [
+  ["pointerdown", (page) => page.locator("#export").click()],
+  ["pointerup", (page) => page.locator("#export").click()],
+  ["keydown", (page) => page.keyboard.press("Enter")],
+]) {
+  test(`a menu item that runs and disappears on ${event} advances the tour`, async () => {
+    const script = `${SCRIPT} menu.addEventListener("${event}", (event) => { event.preventDefault(); menu.replaceChildren(); });`;
+    const page = await open([OPEN_MENU, { ...EXPORT, advance: "click" }, LAST], {}, { script });
+    await page.locator("#more").click();
+    await sees(page, EXPORT.title);
+    await activate(page);
+    await sees(page, LAST.title);
+  });
+}
+
+test("Escape on a menu item does not advance the tour", async () => {
+  const script = `${SCRIPT} menu.onkeydown = () => (menu.hidden = true);`;
+  const page = await open([OPEN_MENU, { ...EXPORT, advance: "click" }, LAST], {}, { script });
+  await page.locator("#more").click();
+  await sees(page, EXPORT.title);
+  await page.keyboard.press("Escape");
+  await sees(page, OPEN_MENU.title);
+  await recorded(1, "seen", "seen");
+});
+
 test("Next on a repeated stop shows the awaited one, which moves to its target", async () => {
   const page = await open([OPEN_MENU, LATE, LAST]);
   await page.locator("#more").click();
@@ -109,7 +134,7 @@ test("a missing target counts in the totals until the user moves on", async () =
 });
 
 test("a rescue does not follow the user, and returns with the page", async () => {
-  const page = await open([WELCOME, LATE]);
+  const page = await open([WELCOME, { ...LATE, where: "/*" }]);
   const home = page.url();
   await press(page, "next");
   await sees(page, LATE.title);

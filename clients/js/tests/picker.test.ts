@@ -26,6 +26,21 @@ test("links reveal the names of records", () => {
   }
 });
 
+test("a workspace is the first segment of nearly all the navigation", () => {
+  const cases: [path: string, navigation: string, records: string[]][] = [
+    ["/acme", "/acme /acme/projects /acme/reports", ["acme"]],
+    ["/acme/projects/7", "/acme /acme/projects /acme/reports /acme/team /help", ["acme"]],
+    ["/admin/pages", "/admin /admin/pages /admin/images", []],
+    ["/de/reports", "/de /de/reports /de/team", []],
+    ["/reports/sales", "/reports/sales /reports/costs /reports/staff /team /billing", []],
+    ["/projects/1", "/projects/1 /projects/2 /projects/3", []],
+  ];
+  for (const [path, navigation, records] of cases) {
+    const links = navigation.split(" ").map((one) => link(one, "Section", "navigation"));
+    assert.deepEqual(recogniseAuthor({ user: "ann", path, links }).records, records, path);
+  }
+});
+
 test("names and texts with the author's data are personal", () => {
   const author = recogniseAuthor({ user: "ann@example.com", path: "/ann/reports/17", links: [] });
   const cases: [value: string, asName: boolean, asText: boolean][] = [

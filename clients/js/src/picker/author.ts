@@ -31,6 +31,12 @@ export interface Author {
 /** Fewer links than this do not show that their first segment is a workspace. */
 const SCOPE_LINKS_MIN = 3;
 
+/** The share of the navigation that is inside the user's workspace at least. */
+const WORKSPACE_SHARE_MIN = 0.8;
+
+/** First segments that name an app, its part or its language, and not a workspace. */
+const BASE_PATH = /^(admin|api|apps?|backend|cms|console|dashboard|docs|index\..*|lab|manage|portal|settings|web|wp-admin|v\d+|[a-z]{1,2}(-[a-z]{2})?)$/i;
+
 /** An email address, a file name, or a bare number. */
 const PERSONAL_TEXT = /\w@\w|\w\.[a-z]{2,5}$|^[\d.,]+$/;
 
@@ -56,6 +62,16 @@ function findScope(links: readonly Link[]): string[] {
   return [...new Set(firsts)].filter((first) => firsts.filter((other) => other === first).length >= needed);
 }
 
+/** Returns the current path's first segment if nearly all of the navigation is below it, and it is no usual base path. */
+function findWorkspace([first]: readonly string[], links: readonly Link[]): string[] {
+  const navigation = links.filter(({ place }) => place === "navigation");
+  const paths = [...new Set((navigation.length > 0 ? navigation : links).map(({ path }) => path))].map(segmentsOf);
+  const below = paths.filter(([own]) => own === first);
+  const sections = new Set(below.flatMap(([, second]) => (second && !isRecordId(second) ? second : [])));
+  const isScope = sections.size >= 2 && below.length >= Math.max(SCOPE_LINKS_MIN, paths.length * WORKSPACE_SHARE_MIN);
+  return first && isScope && !BASE_PATH.test(first) ? [first] : [];
+}
+
 export function recogniseAuthor({ user, path, links }: Page): Author {
   const ids = user ? [user, user.replace(/(?<=.)@.*/, "")] : [];
   const segments = segmentsOf(path);
@@ -71,7 +87,7 @@ export function recogniseAuthor({ user, path, links }: Page): Author {
     return text && (place === "row" || (place === "breadcrumb" && parts.some(isRecordId))) ? [text] : [];
   };
 
-  const records = [...new Set(links.flatMap(recordsOf))];
+  const records = [...new Set([...links.flatMap(recordsOf), ...findWorkspace(segments, links)])];
   const ownSegments = segments.filter((segment, index) => isRecordId(segment) || isId(segments[index - 1]));
   return { ids, records, segments, suspects: [...ownSegments, ...findScope(links)] };
 }

@@ -4,6 +4,11 @@
 
 const isExpanded = (element: Element): boolean => !!element.closest("[aria-expanded=true]");
 
+const isGone = (element: Element): boolean => !element.getClientRects().length;
+
+const isActivation = (event: Event): boolean =>
+  event instanceof KeyboardEvent ? event.key === "Enter" || event.key === " " : (event as PointerEvent).button === 0;
+
 /**
  * Calls `pressed` once for each press of the element that `target` returns. A double click or a held key is one press.
  * Returns a function that stops watching.
@@ -35,14 +40,19 @@ export function watchPresses(target: () => Element | undefined, pressed: () => v
     held = element && !isExpanded(element) ? element : undefined;
   };
 
-  /** Some menus open on `pointerdown` or `keydown`, and then prevent the click. */
-  const up = (): void => {
+  /** Some menus open before the click and then prevent it. Some run an item and remove it before the click. */
+  const up = (event: Event): void => {
     isKeyRepeating = false;
     const press = presses;
+    const isOnTarget = !!held && isActivation(event) && (isGone(held) || event.composedPath().includes(held));
     // A click, if there is one, comes first.
     setTimeout(() => {
       if (press !== presses) return;
-      if (held && held === target() && isExpanded(held)) report();
+      const current = target();
+      const hasOpened = !!held && held === current && isExpanded(held);
+      // A target that the app has only replaced has not run.
+      const hasRun = !!held && isOnTarget && isGone(held) && (!current || current === held);
+      if (hasOpened || hasRun) report();
       held = undefined;
     });
   };

@@ -38,13 +38,17 @@ export interface Rescuer {
 export const isFree = ([spot, anchor]: Placement): boolean =>
   !!spot && !isBarred(anchor) && !mustYield(containerFor(spot, anchor), anchor, openModal());
 
+/** A pattern such as `/*` matches every page, and so names none. */
+const namesPage = (stop: Stop | undefined, path: string): boolean =>
+  !!stop && !/^[/*]*\*\/?$/.test(`${stop.where}`) && isOwnPage(stop, path);
+
 export function createRescuer(trail: Trail): Rescuer {
   let waiting: { readonly page: string; readonly since: number } | undefined;
   let finishedIn: Element | undefined;
 
   function choose({ stop, previous, path, page, placePrevious }: StuckStop): ReturnType<Rescuer["find"]> {
-    const isNamedByPreviousStop = !!previous && isOwnPage(previous, path);
-    if (!isRescuePage({ isNamedByStop: isOwnPage(stop, path), isOnTrail: trail.has(page), isNamedByPreviousStop })) return undefined;
+    const facts = { isNamedByStop: namesPage(stop, path), isOnTrail: trail.has(page), isNamedByPreviousStop: namesPage(previous, path) };
+    if (!isRescuePage(facts)) return undefined;
     const overlay = topOverlay(openModal());
     const placement: Placement = previous ? placePrevious() : [];
     const [, target] = placement;

@@ -356,7 +356,7 @@ export function createTour(stage: Stage): View {
       [rescue, lostAt] = [next, 0];
       [found, overlay] = drawnStop().target && rescue !== "detach" ? [anchor, undefined] : [undefined, anchor];
       const hadBack = hasBack;
-      hasBack = !!spot && drawnAt() > 0 && !!spotOf(path, drawnAt() - 1)[0];
+      hasBack = !!spot && drawnAt() > 0 && isFree(spotOf(path, drawnAt() - 1));
       if (isChanged) {
         [target, keepsFocus] = [undefined, card.matches(":focus-within")];
         begin();

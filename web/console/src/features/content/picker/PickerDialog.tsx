@@ -7,7 +7,7 @@ import { ErrorNotice, Notice, type Tone } from "@/ui/Notice";
 import { type Binding, patch } from "../binding";
 import type { Stop } from "../payload";
 import { PageFields } from "./PageFields";
-import { guessVarying, patternOf } from "./pages";
+import { guessVarying, patternOf, segmentsOf } from "./pages";
 import { labelAfterPick, type Picked } from "./picked";
 import { isRunning, type PickerStatus, startPicker, usePicker } from "./usePicker";
 
@@ -25,6 +25,9 @@ const MESSAGES: Record<PickerStatus["phase"], [Tone, string]> = {
   ended: ["warning", "The picker expired, or was withdrawn or replaced."],
 };
 
+/** Whether a segment varies, as the author has last marked it. The stops of a tour usually share their workspace. */
+const earlierMarks = new Map<string, boolean>();
+
 export function PickerDialog({ stop, onClose }: { stop: Binding<Stop>; onClose: () => void }): ReactNode {
   const [user, setUser] = useState(readTestUser);
   const [setsPages, setSetsPages] = useState(!stop.value.where);
@@ -33,10 +36,13 @@ export function PickerDialog({ stop, onClose }: { stop: Binding<Stop>; onClose: 
   const { status, error } = usePicker(start.data);
   const picked = status?.picked;
   const isStarted = status && isRunning(status) && start.data?.user === user.trim();
-  const varying = marked ?? guessVarying(picked?.page ?? "", start.data?.user ?? "", picked?.records ?? []);
+  const segments = segmentsOf(picked?.page ?? "");
+  const guessed = guessVarying(picked?.page ?? "", start.data?.user ?? "", picked?.records ?? []);
+  const varying = marked ?? segments.map((segment, index) => earlierMarks.get(segment) ?? guessed[index] === true);
   const pages = picked?.page && patternOf(picked.page, varying);
 
   function apply({ target, label }: Picked): void {
+    if (marked) for (const [index, segment] of segments.entries()) earlierMarks.set(segment, marked[index] === true);
     const where = (setsPages && pages) || stop.value.where;
     stop.set(patch(stop.value, { target, label: labelAfterPick(stop.value.label, label), where }));
     onClose();

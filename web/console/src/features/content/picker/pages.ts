@@ -8,6 +8,9 @@ const RECORD_ID = /^(\d+(-.*)?|[A-Z]+-\d+|(?=.*\d)(\w{12,}|[\da-fA-F-]{36}))$/;
 /** A title of three or more words. */
 const SLUG = /^[^-]+(-[^-]+){2,}$/;
 
+/** The name of a document, and not of a page of the app. */
+const FILE_NAME = /\.(?!(html?|php|aspx?|jsp|cgi|do)$)[a-z]\w{0,4}$/i;
+
 export const segmentsOf = (page: string): string[] => page.match(SEGMENT) ?? [];
 
 /** Estimates for each segment of the page whether it differs between users. */
@@ -18,7 +21,9 @@ export function guessVarying(page: string, user: string, records: readonly unkno
     const previous = segments[index - 1];
     // A user's name is followed by a record's name, and a record's ID by its title or by an action such as `edit`.
     const follows = previous !== undefined && (isUser(previous) || (RECORD_ID.test(previous) && SLUG.test(segment)));
-    return follows || isUser(segment) || RECORD_ID.test(segment) || records.includes(segment);
+    return (
+      follows || isUser(segment) || RECORD_ID.test(segment) || FILE_NAME.test(segment) || records.includes(segment)
+    );
   });
 }
 

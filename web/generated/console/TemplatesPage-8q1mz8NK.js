@@ -1,1 +1,0 @@
-import{TemplateGallery as e}from"./TemplateGallery-2m4Ye1mb.js";import{br as t,lt as n}from"./index-QBA6sUqs.js";var r=t();function i(){return r.jsx(n,{title:`New campaign`,description:`Choose a template. You can change everything before you launch it.`,children:r.jsx(e,{})})}export{i as default};
