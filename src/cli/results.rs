@@ -10,7 +10,7 @@ use super::escape::{self, StreamEscaper};
 use super::target::{Permission, Target};
 use super::time_range::RangeOptions;
 use super::{input, output, value_parsers};
-use crate::client::{Pieces, QuestionSummary, ResponseExport, ResponseSearch, Summary, SummaryQuery};
+use crate::client::{Pieces, QuestionSummary, ResponseExport, ResponseSearch, Summary, SummaryGroup, SummaryQuery};
 
 const REMOVED: &str = " (removed)";
 
@@ -143,7 +143,8 @@ impl Summarize {
 
 /// Formats the scores, the progress and the attribute names as paragraphs.
 fn report(summary: &Summary, query: &SummaryQuery) -> String {
-    let mut paragraphs = vec![table(&score_rows(summary, query))];
+    let has_stops = summary.groups.iter().filter_map(|group| group.tour.as_ref()).any(|tour| tour.users > 0);
+    let mut paragraphs = vec![table(&if has_stops { stop_rows(summary, query) } else { score_rows(summary, query) })];
     paragraphs.extend(summary.omitted.map(|count| format!("responses with other values: {count}")));
     if !summary.progress.is_empty() {
         let mut rows = vec![cells(["QUESTION", "SKIPPED", "LEFT", "OPEN"])];
@@ -158,13 +159,36 @@ fn report(summary: &Summary, query: &SummaryQuery) -> String {
     paragraphs.join("\n\n")
 }
 
+/// Returns the headings of the columns that identify a group.
+fn key_headings(query: &SummaryQuery) -> impl Iterator<Item = String> {
+    query.interval.iter().chain(&query.by).map(|name| name.to_uppercase())
+}
+
+fn key_cells(group: &SummaryGroup, query: &SummaryQuery) -> impl Iterator<Item = String> {
+    let value = query.by.as_ref().map(|_| group.value.clone().unwrap_or_else(|| "(none)".to_owned()));
+    group.period.clone().into_iter().chain(value)
+}
+
+/// Returns a heading and one row per group and stop of a tour.
+fn stop_rows(summary: &Summary, query: &SummaryQuery) -> Vec<Vec<String>> {
+    let headings = cells(["USERS", "COMPLETED", "DISMISSED", "STOP", "SEEN", "MISSING", "SKIPPED", "LEFT", "OPEN"]);
+    let mut rows: Vec<Vec<String>> = vec![key_headings(query).chain(headings).collect()];
+    for group in &summary.groups {
+        let Some(tour) = &group.tour else { continue };
+        for (number, stop) in (1..).zip(&tour.stops) {
+            let counts = [tour.users, tour.completed, tour.dismissed, number, stop.seen, stop.missing, stop.skipped, stop.left, stop.open];
+            rows.push(key_cells(group, query).chain(counts.map(|count| count.to_string())).collect());
+        }
+    }
+    rows
+}
+
 /// Returns a heading and one row per group and question.
 fn score_rows(summary: &Summary, query: &SummaryQuery) -> Vec<Vec<String>> {
-    let keys = query.interval.iter().chain(&query.by).map(|name| name.to_uppercase());
+    let keys = key_headings(query);
     let mut rows: Vec<Vec<String>> = vec![keys.chain(cells(["RESPONSES", "QUESTION", "VALID", "INVALID", "SCORE", "COUNTS"])).collect()];
     for group in &summary.groups {
-        let value = query.by.as_ref().map(|_| group.value.clone().unwrap_or_else(|| "(none)".to_owned()));
-        let start: Vec<String> = group.period.iter().cloned().chain(value).chain([group.responses.to_string()]).collect();
+        let start: Vec<String> = key_cells(group, query).chain([group.responses.to_string()]).collect();
         rows.extend(group.questions.iter().map(|(id, question)| [start.clone(), question_cells(id, question)].concat()));
         if group.questions.is_empty() {
             rows.push(start);
@@ -203,6 +227,21 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn report_lists_the_stops_of_a_tour() {
+        let stop = |seen: u64, missing: u64| json!({"seen": seen, "missing": missing, "skipped": 0, "left": missing, "open": 0});
+        let tour = json!({"users": 5, "completed": 4, "dismissed": 1, "stops": [stop(5, 0), stop(4, 1)]});
+        let group = json!({"period": null, "value": "pro", "responses": 5, "questions": {}, "tour": tour});
+        let summary = serde_json::from_value(json!({"groups": [group], "attributes": [], "progress": {}})).unwrap();
+        let expected = [
+            "PLAN  USERS  COMPLETED  DISMISSED  STOP  SEEN  MISSING  SKIPPED  LEFT  OPEN",
+            "pro   5      4          1          1     5     0        0        0     0",
+            "pro   5      4          1          2     4     1        0        1     0",
+        ];
+        assert_eq!(report(&summary, &SummaryQuery { by: Some("plan".to_owned()), ..SummaryQuery::default() }), expected.join("\n"));
+        assert_eq!(serde_json::to_value(&summary).unwrap()["groups"][0]["tour"], tour);
+    }
 
     #[test]
     fn report_sorts_ratings_and_escapes_values() {

@@ -88,6 +88,27 @@ pub struct SummaryGroup {
     pub responses: u64,
     /// By question ID.
     pub questions: BTreeMap<String, QuestionSummary>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) tour: Option<TourSummary>,
+}
+
+/// The recorded stops of a tour in one group.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct TourSummary {
+    pub users: u64,
+    pub completed: u64,
+    pub dismissed: u64,
+    pub stops: Vec<StopSummary>,
+}
+
+/// The number of users with each result at one stop.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct StopSummary {
+    pub seen: u64,
+    pub missing: u64,
+    pub skipped: u64,
+    pub left: u64,
+    pub open: u64,
 }
 
 /// The answers to one question in one group.
