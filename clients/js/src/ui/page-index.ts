@@ -25,11 +25,13 @@ interface PageIndex {
 
 let cached: PageIndex | undefined;
 let lastCount = 0;
+let onDiscard: (() => void) | undefined;
 
 /** Disconnecting at the first change spares a busy page the cost of further mutation records. */
 function discard(): void {
   cached?.observer.disconnect();
   cached = undefined;
+  onDiscard?.();
 }
 
 function addRoot(index: PageIndex, root: Root): void {
@@ -75,6 +77,11 @@ export const pageRoots = (): Iterable<Root> => currentIndex(0).roots;
 
 /** Returns the number of elements that the latest walk found. */
 export const indexedCount = (): number => lastCount;
+
+/** Sets the function to call when the page's content changes. */
+export function watchContent(listener: () => void): void {
+  onDiscard = listener;
+}
 
 /** Returns the dialogs, popovers, menus and views of each root, open or closed, in the order of `pageRoots`. */
 export const overlaysByRoot = (): ReadonlyMap<Root, readonly Element[]> => currentIndex(CHECK_ALL_EVERY_MS).overlays;
