@@ -204,13 +204,13 @@ test("selectors leave out the author's data, and prefer a label to a position", 
   const page = await openPicker(
     t,
     "fay",
-    `<nav id=tabs><a href="{root}/work/fay/shop" title=own>Code</a> <a href="{root}/work/fay/shop/wiki" title=tab>Wiki</a></nav>
-    <button id=fay-menu data-item=shop data-space=work class=account title=attributes>Account</button>
+    `<nav id=tabs><a href="{root}/acme/fay/shop" title=own>Code</a> <a href="{root}/acme/fay/shop/wiki" title=tab>Wiki</a></nav>
+    <button id=fay-menu data-item=shop data-space=acme class=account title=attributes>Account</button>
     <p><button class="invite desktop" title=copy>Invite</button></p><p hidden><button class="invite mobile">Invite</button></p>
     <ul id=menu><li><button>Pages</button><li><button title=count>Inbox (3)</button>
       <li><button title=opener>More <ul hidden><li>Users</ul></button><li><button title=fay>Fay Miller</button></ul>
     <table id=orders><tr><td><a href=/orders/17 title=record>Lamp</a><tr><td><a href=/orders/18>Desk</a></table>`,
-    "/work/fay/shop",
+    "/acme/fay/shop",
   );
   await expectPicks(page, [
     ["tab", '[href$="/wiki"]'],

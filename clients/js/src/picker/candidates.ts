@@ -46,8 +46,8 @@ function namesOf(element: Element, author: Author, label = ""): string[] {
 
 /** Returns the best name that no other element of the page has. */
 function uniqueNameOf(element: Element, author: Author): string | undefined {
-  const isTagTelling = element.matches(LANDMARKS) || tagOf(element).includes("-");
-  return [...namesOf(element, author), ...(isTagTelling ? [tagOf(element)] : [])].find(
+  const hasDistinctTag = element.matches(LANDMARKS) || tagOf(element).includes("-");
+  return [...namesOf(element, author), ...(hasDistinctTag ? [tagOf(element)] : [])].find(
     (name) => findAll(name).length === 1,
   );
 }

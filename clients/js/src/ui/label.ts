@@ -47,6 +47,6 @@ export function labelsOf(element: Element): string[] {
 
 /** Returns a test for any translation of `label`, because the app's language may differ from the tour's. */
 export function hasLabel(label: Texts): (element: Element) => boolean {
-  const wanted = (typeof label === "object" ? Object.values(label) : [label]).map((text) => fold(`${text}`));
-  return (element) => labelsOf(element).some((name) => wanted.includes(fold(name)));
+  const translations = (typeof label === "object" ? Object.values(label) : [label]).map((text) => fold(`${text}`));
+  return (element) => labelsOf(element).some((name) => translations.includes(fold(name)));
 }

@@ -103,11 +103,11 @@ export function createTour(stage: Stage): View {
   /** In what a stop can stand now, and beside what. */
   const spotOf = (path: string, index: number): readonly [spot?: Element, beside?: Element] => {
     if (!isOn(path, index)) return [];
-    const wanted = payload().stops[index] as Stop;
+    const candidate = payload().stops[index] as Stop;
     const isCurrent = index === at || index === drawnAt();
-    const beside = chooseTarget(wanted, isCurrent ? target : undefined, isCurrent ? failed : []);
+    const beside = chooseTarget(candidate, isCurrent ? target : undefined, isCurrent ? failed : []);
     const modal = openModal();
-    if ((wanted.target && !beside) || (modal && !closest(beside, (one) => one === modal))) return [];
+    if ((candidate.target && !beside) || (modal && !closest(beside, (one) => one === modal))) return [];
     // A dialog that isn't modal, or doesn't say so, may close by a click outside of it.
     return [modal ?? closest(beside, (one) => one.matches("[role$=dialog]")) ?? document.documentElement, beside];
   };
