@@ -16,7 +16,7 @@ use crate::cluster::run_history::RunHistory;
 use crate::config::Config;
 use crate::ledger::model::ids::EdgeId;
 use crate::shard::ShardError;
-use crate::shard::data_dir::files;
+use crate::shard::files;
 use crate::util::blocking;
 
 const PEERS_FILE: &str = "disks.json";

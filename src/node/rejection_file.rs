@@ -10,7 +10,7 @@ use tracing::error;
 use crate::config::Config;
 use crate::interfaces::network::IdentityRejection;
 use crate::shard::Identity;
-use crate::shard::data_dir::files;
+use crate::shard::files;
 use crate::util::blocking;
 
 pub(super) const FILE_NAME: &str = "rejected.json";

@@ -1,4 +1,4 @@
-//! Removes the data of erased users from this node's files.
+//! Records that this node's files still contain erased users.
 //!
 //! Applying an erasure changes only the current state. The user remains in old snapshots, log entries and store files
 //! until those are rewritten. One rewrite covers all erasures since the last one.
@@ -6,33 +6,11 @@
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, Weak};
-use std::time::{Duration, Instant};
+use std::sync::{Mutex, MutexGuard};
+use std::time::Instant;
 
-use metrics::gauge;
-use rand::RngExt as _;
-use tokio::sync::oneshot;
-use tracing::{error, info};
-
-use super::data_dir::files;
-use super::error::ShardError;
-use super::group::groups::Groups;
-use super::group::raft_group::Common;
-use super::log::committer::Request;
-use super::state::machine::blocking;
-use super::state::spill;
-use crate::telemetry::names;
+use super::files;
 use crate::util::clock;
-use crate::util::rng::rng;
-
-const CHECK_EVERY: Duration = Duration::from_millis(250);
-/// The part of `privacy.erase_within` that a rewrite waits for more erasures. The rest is for the work and for retries.
-/// It is random, so that the nodes do not all pause their log writes at the same time.
-const DELAY_FRACTION: std::ops::Range<f64> = 0.125..0.25;
-const REPORT_EVERY: Duration = Duration::from_secs(1);
-const RETRY_MAX: Duration = Duration::from_secs(60);
-/// Time for the followers to receive the entries that are about to be purged. Otherwise they need a snapshot.
-const FOLLOWER_GRACE: Duration = Duration::from_millis(500);
 
 /// Tracks whether this node's files need a rewrite.
 pub struct Erasures {
@@ -45,12 +23,12 @@ pub struct Erasures {
 }
 
 #[derive(Clone, Copy)]
-struct Pending {
-    since: Instant,
+pub struct Pending {
+    pub since: Instant,
     /// Counts the erasures, to detect those that arrive during a rewrite.
-    count: u64,
+    pub count: u64,
     /// Whether an earlier run of this node left the marker. The erasure's real age is then unknown.
-    is_inherited: bool,
+    pub is_inherited: bool,
 }
 
 impl Erasures {
@@ -76,7 +54,7 @@ impl Erasures {
     }
 
     /// Records that a rewrite covered the erasures up to `count`. Blocks.
-    fn finish(&self, count: u64, started: Instant) -> io::Result<()> {
+    pub fn finish(&self, count: u64, started: Instant) -> io::Result<()> {
         let _marking = self.marking.lock().expect("lock poisoned");
         let later = self.pending().filter(|pending| pending.count != count);
         if later.is_none() {
@@ -86,70 +64,7 @@ impl Erasures {
         Ok(())
     }
 
-    fn pending(&self) -> MutexGuard<'_, Option<Pending>> {
+    pub fn pending(&self) -> MutexGuard<'_, Option<Pending>> {
         self.pending.lock().expect("lock poisoned")
     }
-}
-
-/// Exports the deadline and the age of the oldest pending erasure, until the node stops. This is a separate task, so
-/// that the age keeps growing while a rewrite is stuck.
-pub(super) async fn report_age(erasures: Weak<Erasures>, erase_within: Duration) {
-    gauge!(names::ERASE_WITHIN_SECONDS).set(erase_within.as_secs_f64());
-    while let Some(pending) = erasures.upgrade().map(|erasures| *erasures.pending()) {
-        let age = pending.map_or(Duration::ZERO, |pending| clock::monotonic().saturating_duration_since(pending.since));
-        gauge!(names::ERASURE_PENDING_SECONDS).set(age.as_secs_f64());
-        tokio::time::sleep(REPORT_EVERY).await;
-    }
-}
-
-/// Rewrites the node's files whenever that is due, until the groups are dropped.
-pub(super) async fn rewrite_when_due(groups: Weak<Groups>, common: Weak<Common>, erase_within: Duration, spill_folder: Option<PathBuf>) {
-    let delay = erase_within.mul_f64(rng().random_range(DELAY_FRACTION));
-    let mut not_before = clock::monotonic();
-    loop {
-        let (Some(groups), Some(common)) = (groups.upgrade(), common.upgrade()) else { return };
-        let (pending, started) = (*common.erasures.pending(), clock::monotonic());
-        let age = pending.map_or(Duration::ZERO, |pending| started.saturating_duration_since(pending.since));
-        if let Some(Pending { count, .. }) = pending.filter(|pending| (pending.is_inherited || age >= delay) && started >= not_before) {
-            let erasures = common.erasures.clone();
-            let result = match rewrite_files(&groups, &common, spill_folder.clone()).await {
-                Ok(()) => blocking(move || erasures.finish(count, started)).await,
-                failed => failed,
-            };
-            let took_ms = clock::monotonic().saturating_duration_since(started).as_millis() as u64;
-            match result {
-                Ok(()) => info!(took_ms, "erased users removed from the data directory"),
-                // The node is stopping, or a replica is being wiped.
-                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                Err(error) => error!(%error, "cannot remove erased users from the data directory; retrying"),
-            }
-            not_before = clock::monotonic() + (delay / 2).min(RETRY_MAX);
-        }
-        drop((groups, common));
-        tokio::time::sleep(CHECK_EVERY).await;
-    }
-}
-
-async fn rewrite_files(groups: &Groups, common: &Common, spill_folder: Option<PathBuf>) -> io::Result<()> {
-    let targets: Vec<_> = groups.iter().map(|group| (group.core.machine.applied_index(), group)).collect();
-    for (index, group) in &targets {
-        group.core.snapshot_through(*index).await?;
-    }
-    tokio::time::sleep(FOLLOWER_GRACE).await;
-    for (index, group) in &targets {
-        group.core.purge_through(*index).await?;
-    }
-    if let Some(disk) = &common.disk {
-        let (done, is_done) = oneshot::channel();
-        disk.committer.send(Request::Rewrite { done }).await?;
-        is_done.await.map_err(|_| ShardError::Stopped)??;
-    }
-    // A damaged store fails, and must not delay the others.
-    let mut result = Ok(());
-    for (_, group) in targets {
-        let (store, ledger, folder) = (Arc::clone(&group.responses), Arc::clone(&group.ledger), spill_folder.clone());
-        result = result
-            .and(blocking(move || store.rewrite().and_then(|()| folder.map_or(Ok(()), |folder| spill::rewrite(&ledger, &folder)))).await);
-    }
-    result
 }

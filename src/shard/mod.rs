@@ -4,18 +4,37 @@
 //! reading at [`Shards`], which starts all groups and implements the traits in [`crate::interfaces`]. [`Home`] holds the
 //! node's data directory and identity. No openraft type leaves this module, so upgrading openraft affects nothing else.
 //!
+//! # Reading order
+//!
 //! A command takes this path:
 //!
 //! 1. [`Shards`] finds the user's shard and adds the command to its `group::queue`.
 //! 2. `group::proposer` batches queued commands into a log entry.
 //! 3. openraft replicates the entry through [`replication`], and `log::committer` syncs it to disk.
-//! 4. `state::machine` applies the committed entry to the ledger, and the ledger's response changes to the store in
+//! 4. `machine` applies the committed entry to the ledger, and the ledger's response changes to the store in
 //!    `responses`.
 //! 5. The proposer returns the results in order.
 //!
-//! `erasure` rewrites the files that still contain erased users. `healing` finds and repairs damaged files.
+//! # Layers
 //!
-//! Invariants:
+//! Each part imports only the parts listed before it, which `tests/tidy/imports.rs` enforces. Each part's `mod.rs` is
+//! an index of its files.
+//!
+//! | Part | Content |
+//! |---|---|
+//! | `runtime`, `types`, [`error`], [`config`], [`hash`], `files` | Definitions and helpers |
+//! | [`log`] | The Raft logs of all groups |
+//! | [`data_dir`], `erasure` | The data directory, the node's identity, and the marker of pending erasures |
+//! | [`state`] with `snapshot::format` | The replicated state in memory, and its encoding |
+//! | `responses` | The response store |
+//! | [`snapshot`] | A group's stored snapshot |
+//! | [`backup`] | Backup files and restores, which need no running group |
+//! | `machine` | openraft's state machine, which applies entries and installs snapshots |
+//! | [`replication`] | The traffic between the replicas of a group |
+//! | [`group`] | A running group: proposals, membership and leadership |
+//! | [`shards`], [`alone`] | All groups of a node. Only this layer knows [`Shards`]. |
+//!
+//! # Invariants
 //!
 //! - Nothing blocks the Raft runtime.
 //! - One committer performs the log writes of all groups, in order.
@@ -29,7 +48,8 @@ pub mod group;
 pub mod state;
 mod responses;
 mod erasure;
-mod healing;
+mod machine;
+pub(crate) mod files;
 pub mod backup;
 pub mod data_dir;
 pub mod config;
@@ -50,13 +70,13 @@ pub use config::ShardsConfig;
 pub use data_dir::home::Home;
 pub use data_dir::identity::Identity;
 pub use error::ShardError;
+pub use group::changes::ChangeError;
 pub use group::meta_group::MetaGroup;
 pub use group::shard_group::Owned;
 pub use log::ram_disk::RamDisk;
-pub use replication::changes::ChangeError;
 pub use replication::members::{Follower, Members};
-pub use replication::wipe::Leave;
 pub(crate) use replication::wire::{GroupRejection, encode_rejection};
+pub use shards::wipe::Leave;
 pub use shards::{ShardPorts, Shards};
 pub use state::replicated::{Replicated, SavedStateError};
 

@@ -33,7 +33,6 @@ pub type SnapshotMeta = openraft::alias::SnapshotMetaOf<TypeConfig>;
 pub type CommittedLeader = openraft::alias::CommittedLeaderIdOf<TypeConfig>;
 pub type WriteResult = openraft::raft::ClientWriteResult<TypeConfig>;
 pub type WriteReceiver = openraft::alias::OneshotReceiverOf<TypeConfig, WriteResult>;
-pub type Raft = openraft::Raft<TypeConfig, super::state::machine::Machine>;
 pub type Metrics = openraft::RaftMetrics<TypeConfig>;
 
 /// Group ID of the metadata group. No shard has this ID.

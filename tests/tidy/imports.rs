@@ -106,37 +106,73 @@ const LEDGER_EXCEPTIONS: &[(&str, &str)] = &[
     ("responses/layouts", "campaign"),
 ];
 
+/// The layers of the `shard` module, lowest first.
+const SHARD_LAYERS: &[&str] = &[
+    "runtime types error config hash files",
+    "log",
+    "data_dir erasure",
+    "state snapshot/format",
+    "responses",
+    "snapshot",
+    "backup",
+    "machine",
+    "replication",
+    "group",
+    "shards alone",
+];
+
 #[test]
 fn ledger_imports_only_lower_layers() {
-    let is_within = |path: &str, modules: &str| modules.split(' ').any(|module| format!("{path}/").starts_with(&format!("{module}/")));
-    let layer_of =
-        |path: &str| LEDGER_LAYERS.iter().rposition(|parts| is_within(path, parts)).unwrap_or_else(|| panic!("{path} has no layer"));
-    let (mut found, mut unused) = (Vec::new(), LEDGER_EXCEPTIONS.to_vec());
-    for source in files("src/ledger", ".rs").into_iter().filter(|source| source.path != "src/ledger/mod.rs") {
-        let module = source.path.trim_start_matches("src/ledger/").trim_end_matches(".rs").trim_end_matches("/mod");
-        for path in ledger_paths(&source, module).into_iter().filter(|path| layer_of(path) > layer_of(module)) {
-            match LEDGER_EXCEPTIONS.iter().find(|(from, to)| is_within(module, from) && is_within(&path, to)) {
+    let mut found = upward_imports("ledger", LEDGER_LAYERS, LEDGER_EXCEPTIONS);
+    // A method needs no import, so it would hide a call to a higher layer.
+    for source in files("src/ledger", ".rs") {
+        if source.code.contains("impl User {") && !is_within(&source.path, "src/ledger/user src/ledger/storage") {
+            found.push(format!("{}: adds methods to `User`", source.path));
+        }
+    }
+    nothing_in(&found, "move the code to a higher layer, or call it through `hooks`");
+}
+
+#[test]
+fn shard_imports_only_lower_layers() {
+    nothing_in(&upward_imports("shard", SHARD_LAYERS, &[]), "move the code to a higher layer");
+}
+
+fn is_within(path: &str, modules: &str) -> bool {
+    modules.split(' ').any(|module| format!("{path}/").starts_with(&format!("{module}/")))
+}
+
+/// Describes the imports of a higher layer inside the module `root`, and the exceptions that are not used.
+fn upward_imports(root: &str, layers: &[&str], exceptions: &[(&str, &str)]) -> Vec<String> {
+    let layer_of = |path: &str| {
+        let parts = layers.iter().enumerate().flat_map(|(layer, parts)| parts.split(' ').map(move |part| (layer, part)));
+        let closest = parts.filter(|(_, part)| is_within(path, part)).max_by_key(|(_, part)| part.len());
+        closest.unwrap_or_else(|| panic!("{path} has no layer")).0
+    };
+    let folder = format!("src/{root}");
+    let (mut found, mut unused) = (Vec::new(), exceptions.to_vec());
+    for source in files(&folder, ".rs").into_iter().filter(|source| source.path != format!("{folder}/mod.rs")) {
+        let module = source.path[folder.len() + 1..].trim_end_matches(".rs").trim_end_matches("/mod");
+        for path in inner_paths(&source, root, module).into_iter().filter(|path| layer_of(path) > layer_of(module)) {
+            match exceptions.iter().find(|(from, to)| is_within(module, from) && is_within(&path, to)) {
                 Some(exception) => unused.retain(|other| other != exception),
                 None => found.push(format!("{}: may not import {path}", source.path)),
             }
         }
-        // A method needs no import, so it would hide a call to a higher layer.
-        if source.code.contains("impl User {") && !is_within(module, "user storage") {
-            found.push(format!("{}: adds methods to `User`", source.path));
-        }
     }
     found.extend(unused.iter().map(|exception| format!("{exception:?} is no longer needed")));
-    nothing_in(&found, "move the code to a higher layer, or call it through `hooks`");
+    found
 }
 
-/// Returns the paths that a module of the ledger names, such as `user/state/User`, without its released names.
-fn ledger_paths(source: &Source, module: &str) -> Vec<String> {
+/// Returns the paths inside `root` that one of its modules names, such as `user/state/User`, without its released names.
+fn inner_paths(source: &Source, root: &str, module: &str) -> Vec<String> {
+    let root = format!("crate::{root}::");
     let line_count = source.text.lines().take_while(|line| !line.starts_with("// Names of released versions")).count();
     let code = Vec::from_iter(source.production_code().lines().take(line_count)).join("\n");
-    let starts = code.match_indices("crate::ledger::").chain(code.match_indices("super::").filter(|(at, _)| !code[..*at].ends_with("::")));
+    let starts = code.match_indices(&root).chain(code.match_indices("super::").filter(|(at, _)| !code[..*at].ends_with("::")));
     let mut paths = Vec::new();
     for (at, prefix) in starts {
-        let mut rest = code[at..].trim_start_matches("crate::ledger::");
+        let mut rest = code[at..].trim_start_matches(&root);
         let mut segments = if prefix == "super::" { module.split('/').collect() } else { Vec::new() };
         while let Some(tail) = rest[name_of(rest).len()..].strip_prefix("::") {
             match name_of(rest) {

@@ -13,7 +13,6 @@ use std::sync::Arc;
 use openraft::EntryPayload;
 use tempfile::TempDir;
 
-use super::export::write_shard;
 use super::restore::empty_ledger;
 use crate::ledger::Ledger;
 use crate::ledger::model::ids::ShardId;
@@ -23,7 +22,7 @@ use crate::shard::error::ShardError;
 use crate::shard::log::disk::Disk;
 use crate::shard::log::store::LogStore;
 use crate::shard::log::swap::Swap;
-use crate::shard::snapshot::format::Header;
+use crate::shard::snapshot::format::{Header, write_shard};
 use crate::shard::snapshot::store::SnapshotStore;
 use crate::shard::state::content::{Content, Proposed};
 use crate::shard::state::ledger_cell::LedgerCell;

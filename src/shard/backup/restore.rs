@@ -16,13 +16,12 @@ use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{NoteName, ShardId};
 use crate::ledger::storage::snapshot::View;
 use crate::ledger::{Command, Ledger};
-use crate::shard::data_dir::files;
 use crate::shard::data_dir::identity::{FIRST_NODE, FolderLock, IdentityFile};
 use crate::shard::data_dir::set_aside::{self, SetAsideError};
 use crate::shard::erasure::Erasures;
 use crate::shard::error::{self, ShardError};
+use crate::shard::files;
 use crate::shard::responses::ResponseStore;
-use crate::shard::shards::Shards;
 use crate::shard::snapshot::format::{self, ReadError};
 use crate::shard::snapshot::store::{RESPONSES_FOLDER, SnapshotStore};
 use crate::shard::state::content::{Content, DetachedState, Proposed};
@@ -34,16 +33,7 @@ const READ_BUFFER_BYTES: usize = 256 * 1024;
 /// Range of the random offset added to a restored shard's outcome numbers. The offset exceeds anything that the old
 /// cluster can have counted since the backup, so a cursor from that cluster or from another restore is never valid
 /// here. The numbers stay exact in JavaScript for 2,000 chained restores.
-const OUTCOMES_MOVED_BY: std::ops::Range<u64> = 1 << 40..1 << 42;
-
-impl Shards {
-    /// Whether this cluster was created by a restore, which shows in its outcome numbers. Returns `None` if shard 0
-    /// cannot be read without waiting.
-    #[must_use]
-    pub fn is_restored(&self) -> Option<bool> {
-        self.groups.peek(ShardId(0))?.ledger.try_read(|ledger| ledger.outcomes().last() >= OUTCOMES_MOVED_BY.start)
-    }
-}
+pub(in crate::shard) const OUTCOMES_MOVED_BY: std::ops::Range<u64> = 1 << 40..1 << 42;
 
 /// A failed restore. The next attempt removes any partial data. While partial data exists, no node starts in the
 /// directory.

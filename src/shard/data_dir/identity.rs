@@ -10,9 +10,9 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::files;
 use crate::interfaces::peers::NodeId;
 use crate::shard::error::ShardError;
+use crate::shard::files;
 use crate::util::rng::rng;
 
 /// Format version of `node.json`. Version 2 had no checksum.

@@ -4,9 +4,9 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::files;
 use super::identity::FolderLock;
 use crate::shard::error::ShardError;
+use crate::shard::files;
 
 /// Folder in the data directory that gets one numbered subfolder per move.
 pub const FOLDER: &str = "set-aside";

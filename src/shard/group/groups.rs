@@ -7,7 +7,7 @@ use arc_swap::{ArcSwap, Guard};
 use super::meta_group::MetaGroup;
 use super::shard_group::Group;
 use crate::ledger::model::ids::ShardId;
-use crate::shard::replication::service::GroupEndpoint;
+use crate::shard::replication::endpoint::GroupEndpoint;
 use crate::shard::types::META_GROUP;
 
 /// The shard groups and the metadata group.

@@ -13,12 +13,12 @@ use tracing::{error, info, warn};
 use crate::interfaces::peers::NodeId;
 use crate::shard::config::Tuning;
 use crate::shard::log::raft_log::LogShared;
+use crate::shard::machine::{MachineShared, Raft};
+use crate::shard::replication::in_transit::Sending;
 use crate::shard::replication::rejoin_guard::RejoinGuard;
 use crate::shard::runtime;
-use crate::shard::snapshot::in_transit::Sending;
 use crate::shard::snapshot::store::SnapshotStore;
-use crate::shard::state::machine::MachineShared;
-use crate::shard::types::{Raft, group_name};
+use crate::shard::types::group_name;
 use crate::util::blocking;
 use crate::util::clock;
 

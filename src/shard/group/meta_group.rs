@@ -10,13 +10,13 @@ use openraft::errors::{ClientWriteError, RaftError};
 use tokio::sync::{Semaphore, watch};
 use tokio::task::AbortHandle;
 
+use super::changes::ChangeError;
 use super::raft_group::{Common, GroupState, RaftGroup, Source};
 use crate::interfaces::peers::NodeId;
 use crate::interfaces::{ProposeError, ReadError};
 use crate::shard::error::ShardError;
-use crate::shard::replication::changes::ChangeError;
+use crate::shard::machine::Applied;
 use crate::shard::replication::members::Members;
-use crate::shard::state::machine::Applied;
 use crate::shard::state::replicated::{Opaque, Replicated};
 use crate::shard::types::{Data, META_GROUP, Replies};
 

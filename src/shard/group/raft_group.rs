@@ -21,23 +21,22 @@ use crate::interfaces::EffectSink;
 use crate::interfaces::peers::{NodeId, Peers};
 use crate::ledger::model::ids::ShardId;
 use crate::shard::config::{ShardsConfig, Tuning};
-use crate::shard::data_dir::files;
 use crate::shard::erasure::Erasures;
 use crate::shard::error::ShardError;
-use crate::shard::healing::STAGING_EXTENSION;
+use crate::shard::files;
 use crate::shard::log::committer::Request;
 use crate::shard::log::raft_log::{GroupLog, LogDisk, LogShared};
 use crate::shard::log::recovery::{Recovery, is_behind};
+use crate::shard::machine::{Machine, MachineShared, Raft};
+use crate::shard::replication::endpoint::GroupEndpoint;
+use crate::shard::replication::in_transit::Sending;
 use crate::shard::replication::network::Network;
 use crate::shard::replication::rejoin_guard::{LeftAt, RejoinGuard};
-use crate::shard::replication::service::GroupEndpoint;
 use crate::shard::runtime;
-use crate::shard::snapshot::in_transit::Sending;
 use crate::shard::snapshot::store::SnapshotStore;
 use crate::shard::state::content::Content;
 use crate::shard::state::ledger_cell::LedgerCell;
-use crate::shard::state::machine::{Machine, MachineShared};
-use crate::shard::types::{Metrics, Node, Raft, SnapshotMeta, TypeConfig, Vote, group_name};
+use crate::shard::types::{Metrics, Node, SnapshotMeta, TypeConfig, Vote, group_name};
 use crate::telemetry::names;
 use crate::util::blocking;
 use crate::util::throttle::LogThrottle;
@@ -60,6 +59,9 @@ pub struct Common {
     pub version_mismatch_log: Arc<LogThrottle>,
     pub erasures: Arc<Erasures>,
 }
+
+/// Added to the name of a group's folder, for the staging folder of a repair.
+pub const STAGING_EXTENSION: &str = "repair";
 
 /// The folder of a group's snapshot and response store.
 pub fn snapshot_folder(data_dir: &Path, group: ShardId) -> PathBuf {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
 use tracing::warn;
 
+use super::hold::Hold;
 use super::proposer::{Leadership, Proposer, ProposerParts};
 use super::queue::Queue;
 use super::raft_group::{Common, Emptied, GroupState, RaftGroup, Source};
@@ -13,7 +14,6 @@ use crate::interfaces::ShardStatus;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::outcomes::outcome::OutcomeKind;
 use crate::shard::error::ShardError;
-use crate::shard::replication::hand_over::Hold;
 use crate::shard::replication::members;
 use crate::shard::responses::ResponseStore;
 use crate::shard::state::ledger_cell::LedgerCell;

@@ -21,8 +21,8 @@ use tracing::warn;
 use super::record;
 use super::store::{Mark, Write};
 use crate::ledger::model::ids::ShardId;
-use crate::shard::data_dir::files;
 use crate::shard::error::{LogLocation, ShardError};
+use crate::shard::files;
 use crate::shard::types::{LogId, Vote};
 
 const KEY: &[u8] = b"witness";

@@ -3,8 +3,8 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::shard::data_dir::files;
 use crate::shard::error::ShardError;
+use crate::shard::files;
 
 /// The folders involved in replacing a log.
 pub struct Swap {

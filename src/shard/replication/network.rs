@@ -17,15 +17,15 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tracing::warn;
 
+use super::in_transit::Sending;
 use super::postpone::postponed;
+use super::snapshot_sender::SnapshotSender;
 use super::unsynced::UnsyncedAppends;
 use super::wire::{self, GroupRejection, Kind, WireAppendResponse, WireVoteRequest};
 use crate::interfaces::peers::{Lane, NodeId, PeerError, Peers, Service};
 use crate::ledger::model::ids::ShardId;
 use crate::shard::log::raft_log::LogShared;
 use crate::shard::snapshot::data::SnapshotData;
-use crate::shard::snapshot::in_transit::Sending;
-use crate::shard::snapshot::sender::SnapshotSender;
 use crate::shard::types::{META_GROUP, Node, TypeConfig, Vote, group_name};
 use crate::util::throttle::LogThrottle;
 

@@ -15,8 +15,8 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::ledger::model::ids::ShardId;
-use crate::shard::data_dir::files;
 use crate::shard::error::ShardError;
+use crate::shard::files;
 use crate::shard::types::{LogId, group_name};
 
 const VERSION: u32 = 1;

@@ -14,8 +14,8 @@ use tracing::error;
 use xxhash_rust::xxh3::Xxh3;
 
 use super::store::damaged;
-use crate::shard::data_dir::files;
 use crate::shard::error::{is_damage, is_unreadable};
+use crate::shard::files;
 use crate::telemetry::names;
 
 /// The file that marks a store as damaged. It holds the reason.

@@ -1,8 +1,7 @@
 //! A replica's response store: the answers to a shard's campaigns, on disk or in memory (G11).
 //!
 //! Start at [`ResponseStore`], which applies the ledger's changes to a `table::Table`. `read` serves queries,
-//! `index` finds a user's records, `transfer` copies the store with a snapshot, and `upkeep` runs flushes and
-//! compactions in the background. `integrity` verifies the files.
+//! `index` finds a user's records, `transfer` copies the store with a snapshot, and `integrity` verifies the files.
 //!
 //! The store has no journal, because the Raft log already is one:
 //!
@@ -17,7 +16,6 @@ mod index;
 mod integrity;
 mod read;
 mod transfer;
-pub(super) mod upkeep;
 #[cfg(test)]
 mod tests;
 

@@ -15,8 +15,8 @@ use super::table::{Pair, Table};
 use crate::ledger::Ledger;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::responses::{Cause, Response, ResponseChange, ResponseRecord};
-use crate::shard::data_dir::files;
 use crate::shard::error::is_damage;
+use crate::shard::files;
 use crate::shard::state::ledger_cell::LedgerCell;
 
 /// The key of the [`Totals`]. It sorts after all responses, whose keys start with a small campaign number.

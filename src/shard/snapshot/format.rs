@@ -12,7 +12,7 @@ use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 use crate::ledger::Ledger;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::storage::snapshot::SnapshotError;
-use crate::shard::state::content::{DetachedState, Rebuild};
+use crate::shard::state::content::{DetachedState, Frozen, Rebuild};
 use crate::shard::types::SnapshotMeta;
 
 const MAGIC: [u8; 4] = *b"ENGS";
@@ -58,6 +58,16 @@ impl From<SnapshotError> for ReadError {
             SnapshotError::Damaged(what) => ReadError::Encoding(what.to_owned()),
         }
     }
+}
+
+/// The response section of a shard that has one.
+pub type Section = Option<Box<dyn Read + Send>>;
+
+/// Writes a shard as it appears in a backup, and returns its size. Blocks.
+pub fn write_shard(out: &mut impl Write, header: &Header, view: Box<dyn Frozen>, section: Section) -> io::Result<u64> {
+    let bytes = write(out, header, view.chunks())?;
+    drop(view);
+    Ok(bytes + section.map_or(Ok(0), |mut section| io::copy(&mut section, out))?)
 }
 
 /// Writes a snapshot and returns its length in bytes.

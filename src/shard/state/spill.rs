@@ -4,20 +4,14 @@
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
-use std::path::{Path, PathBuf};
-use std::sync::Weak;
-use std::time::Duration;
+use std::path::Path;
 
 use bytes::Bytes;
 use memmap2::Mmap;
-use tracing::{info, warn};
 
 use super::ledger_cell::LedgerCell;
 use crate::ledger::outcomes::log::Spillable;
-use crate::shard::group::groups::Groups;
-use crate::util::blocking;
 
-const PASS_INTERVAL: Duration = Duration::from_secs(2);
 /// Minimum size worth spilling.
 const BYTES_MIN: u64 = 256 * 1024;
 /// Each file needs a mapping, and a process may have only 65,530. With higher retention, the files grow instead.
@@ -25,33 +19,8 @@ const FILES_MAX: u64 = 32_768;
 /// Approximate maximum size of one spill.
 const BYTES_MAX: u64 = 16 * 1024 * 1024;
 
-/// Periodically spills the outcomes of all shards until the groups are dropped.
-pub(crate) async fn spill_all(groups: Weak<Groups>, folder: PathBuf) {
-    let mut has_failed = false;
-    loop {
-        tokio::time::sleep(PASS_INTERVAL).await;
-        let Some(groups) = groups.upgrade() else { return };
-        for group in groups.iter() {
-            let (ledger, folder) = (group.ledger.clone(), folder.clone());
-            let spilled = blocking::run(move || spill(&ledger, &folder)).await.map_err(io::Error::other);
-            match spilled.flatten() {
-                Ok(true) if has_failed => {
-                    has_failed = false;
-                    info!("spilling outcomes to disk resumed");
-                }
-                // Log only the first failure, because every pass retries.
-                Err(error) if !has_failed => {
-                    has_failed = true;
-                    warn!(%error, "cannot spill outcomes to disk; keeping them in memory; hint: check the free space in data_dir");
-                }
-                Ok(_) | Err(_) => {}
-            }
-        }
-    }
-}
-
 /// Spills outcomes if enough have accumulated, and returns whether it did. Blocks.
-fn spill(ledger: &LedgerCell, folder: &Path) -> io::Result<bool> {
+pub(crate) fn spill(ledger: &LedgerCell, folder: &Path) -> io::Result<bool> {
     let (waiting, kept_max) = ledger.read(|ledger| (ledger.outcomes().packed_bytes().0, ledger.settings().outcomes_bytes_max));
     if waiting < bytes_min(kept_max) {
         return Ok(false);

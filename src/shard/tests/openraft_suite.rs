@@ -12,9 +12,9 @@ use crate::ledger::model::ids::ShardId;
 use crate::shard::log::committer::Committer;
 use crate::shard::log::disk::Disk;
 use crate::shard::log::raft_log::{GroupLog, LogDisk};
+use crate::shard::machine::Machine;
 use crate::shard::snapshot::store::SnapshotStore;
 use crate::shard::state::ledger_cell::LedgerCell;
-use crate::shard::state::machine::Machine;
 use crate::shard::types::TypeConfig;
 
 const SHARD: ShardId = ShardId(3);

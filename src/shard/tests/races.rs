@@ -20,10 +20,10 @@ use crate::ledger::model::ids::ShardId;
 use crate::shard::log::ram_disk::RamDisk;
 use crate::shard::log::store::LogStore;
 use crate::shard::replication::network::Network;
+use crate::shard::replication::snapshot_sender::SnapshotSender;
 use crate::shard::replication::wire::{self, Kind, SnapshotBegin, WireAppendResponse};
 use crate::shard::snapshot::data::SnapshotData;
 use crate::shard::snapshot::format::{self, Header};
-use crate::shard::snapshot::sender::SnapshotSender;
 use crate::shard::types::{CommittedLeader, Entry, LogId, META_GROUP, Membership, SnapshotMeta, TypeConfig, Vote};
 
 const SHARD: ShardId = ShardId(0);

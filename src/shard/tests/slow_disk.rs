@@ -23,7 +23,7 @@ use crate::shard::log::disk::Disk;
 use crate::shard::log::raft_log::LogDisk;
 use crate::shard::log::ram_disk::RamDisk;
 use crate::shard::log::store::{Loaded, LogStore, Write};
-use crate::shard::replication::wipe::{self, Leave};
+use crate::shard::shards::wipe::{self, Leave};
 use crate::shard::types::{Entry, Vote};
 use crate::shard::{ChangeError, ShardError};
 use crate::util::clock::{self, Clocks};

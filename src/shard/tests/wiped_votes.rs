@@ -10,8 +10,8 @@ use super::net::Port;
 use super::support::*;
 use crate::interfaces::peers::{Lane, NodeId, Peers, Service};
 use crate::ledger::model::ids::ShardId;
-use crate::shard::replication::wipe::Leave;
 use crate::shard::replication::wire::{self, Kind, WireVoteRequest};
+use crate::shard::shards::wipe::Leave;
 use crate::shard::types::{CommittedLeader, LogId, TypeConfig, Vote};
 
 const SHARD: ShardId = ShardId(0);

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use tracing::{debug, warn};
 
+use crate::shard::files::blocking;
 use crate::shard::group::groups::Groups;
 use crate::shard::group::raft_group::RaftGroup;
-use crate::shard::state::machine::blocking;
 use crate::shard::types::group_name;
 
 /// The average read rate. The scrub pauses between files.

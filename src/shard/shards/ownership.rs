@@ -1,14 +1,18 @@
 //! Ownership queries and membership changes for shards.
 
+use std::iter::once;
+use std::sync::Arc;
+
+use futures_util::future::join_all;
 use tokio::sync::watch;
 
-use super::shard_group::Owned;
+use super::Shards;
 use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
 use crate::shard::error::ShardError;
-use crate::shard::replication::changes::ChangeError;
+use crate::shard::group::changes::ChangeError;
+use crate::shard::group::shard_group::Owned;
 use crate::shard::replication::members::Members;
-use crate::shard::shards::Shards;
 
 impl Shards {
     /// The shards that this node owns, with the age of each one's last quorum acknowledgement. Cheap.
@@ -92,5 +96,18 @@ impl Shards {
     /// [`ChangeError`].
     pub async fn transfer(&self, shard: ShardId, to: NodeId) -> Result<(), ChangeError> {
         self.groups.shard(shard).ok_or(ChangeError::NoGroup)?.transfer(to).await
+    }
+
+    /// Starts elections in the groups led by `node`, whose process has exited. Returns immediately.
+    pub fn process_ended(&self, node: NodeId) {
+        if mutant!(LeaderExitIgnored) {
+            return;
+        }
+        let groups = Arc::clone(&self.groups);
+        self.runtime.spawn(async move {
+            let shards: Vec<_> = groups.iter().collect();
+            let cores = shards.iter().map(|group| &group.core).chain(once(&groups.meta.core));
+            join_all(cores.map(|core| core.run_succession(node))).await;
+        });
     }
 }

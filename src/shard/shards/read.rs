@@ -8,7 +8,7 @@ use openraft::ReadPolicy;
 use tokio::sync::watch;
 use tracing::error;
 
-use super::shard_group::Group;
+use super::Shards;
 use crate::interfaces::read::{Answer, Lookup, Query, Scope};
 use crate::interfaces::{Read, ReadError, ShardStatus};
 use crate::ledger::Ledger;
@@ -17,8 +17,8 @@ use crate::ledger::model::time::LedgerTime;
 use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::ledger::reads::sample::Population;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
+use crate::shard::group::shard_group::Group;
 use crate::shard::hash;
-use crate::shard::shards::Shards;
 use crate::util::blocking;
 use crate::util::clock;
 

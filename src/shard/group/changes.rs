@@ -8,9 +8,9 @@ use std::future::Future;
 use std::time::Duration;
 use tracing::debug;
 
-use super::members::Members;
+use super::raft_group::RaftGroup;
 use crate::interfaces::peers::NodeId;
-use crate::shard::group::raft_group::RaftGroup;
+use crate::shard::replication::members::Members;
 use crate::shard::types::{Node, TypeConfig, group_name};
 
 /// Maximum lag, in entries, of a learner being promoted. Commits might otherwise have to wait for it.

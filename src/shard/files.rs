@@ -1,4 +1,4 @@
-//! Atomic file replacement: write a temporary file, sync it, rename it and sync the folder.
+//! File I/O. To replace a file atomically, write a temporary file, sync it, rename it and sync the folder.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -76,4 +76,9 @@ fn temporary_path(path: &Path) -> PathBuf {
 pub fn sync_folder(path: &Path) -> io::Result<()> {
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or_else(|| Path::new("."));
     File::open(folder)?.sync_all()
+}
+
+/// Runs blocking I/O on the blocking thread pool.
+pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {
+    crate::util::blocking::run(work).await.map_err(io::Error::other)?
 }

@@ -1,7 +1,7 @@
 //! Streams a snapshot of a shard and its responses from the owner for a backup. The group's stored snapshot is not used
 //! or changed.
 
-use std::io::{self, Read, Write};
+use std::io::{self, Write};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,14 +13,14 @@ use tokio::sync::mpsc::{self, Receiver, Sender};
 use tokio::sync::oneshot;
 use tracing::{error, info, warn};
 
+use super::Shards;
+use super::read::confirm_ownership;
 use crate::interfaces::backup::{Backup, BackupError, FrozenShard, PausedShard};
 use crate::ledger::model::ids::ShardId;
-use crate::shard::group::read::confirm_ownership;
+use crate::shard::files::blocking;
 use crate::shard::group::shard_group::Group;
-use crate::shard::shards::Shards;
-use crate::shard::snapshot::format::{self, Header};
+use crate::shard::snapshot::format::{Header, Section, write_shard};
 use crate::shard::state::content::Frozen;
-use crate::shard::state::machine::blocking;
 use crate::util::blocking;
 use crate::util::clock;
 
@@ -30,8 +30,6 @@ const CHUNKS_MAX: usize = 4;
 const CHUNK_BYTES: usize = 256 * 1024;
 /// The simulation runs blocking work inline, so it must buffer a whole shard.
 const SIMULATED_CHUNKS_MAX: usize = 4096;
-
-type Section = Option<Box<dyn Read + Send>>;
 
 impl Shards {
     fn served_group(&self, shard: ShardId) -> Result<Arc<Group>, BackupError> {
@@ -91,13 +89,6 @@ impl PausedShard for Paused {
 
 async fn confirm(group: &Group, timeout: Duration) -> Result<(), BackupError> {
     tokio::time::timeout(timeout, confirm_ownership(group)).await.ok().and_then(Result::ok).ok_or(BackupError::Unavailable)
-}
-
-/// Writes a shard as it appears in a backup, and returns its size. Blocks.
-pub(super) fn write_shard(out: &mut impl Write, header: &Header, view: Box<dyn Frozen>, section: Section) -> io::Result<u64> {
-    let bytes = format::write(out, header, view.chunks())?;
-    drop(view);
-    Ok(bytes + section.map_or(Ok(0), |mut section| io::copy(&mut section, out))?)
 }
 
 fn stream(runtime: &Handle, header: Header, view: Box<dyn Frozen>, section: Section) -> Receiver<Bytes> {

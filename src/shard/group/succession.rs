@@ -3,38 +3,19 @@
 //! One replica starts an election immediately instead of waiting for the election timeout. The others vote as in a
 //! leadership transfer, ignoring the old leader's lease. A false report costs an election but never safety.
 
-use std::iter::once;
-use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::raft::TransferLeaderRequest;
 use tracing::{debug, info};
 
+use super::raft_group::RaftGroup;
 use crate::interfaces::peers::NodeId;
-use crate::shard::group::raft_group::RaftGroup;
-use crate::shard::shards::Shards;
 use crate::shard::types::{Vote, group_name};
-
-impl Shards {
-    /// Starts elections in the groups led by `node`, whose process has exited. Returns immediately.
-    pub fn process_ended(&self, node: NodeId) {
-        if mutant!(LeaderExitIgnored) {
-            return;
-        }
-        let groups = Arc::clone(&self.groups);
-        self.runtime.spawn(async move {
-            let shards: Vec<_> = groups.iter().collect();
-            let cores = shards.iter().map(|group| &group.core).chain(once(&groups.meta.core));
-            join_all(cores.map(|core| core.run_succession(node))).await;
-        });
-    }
-}
 
 impl RaftGroup {
     /// Starts an election in each of this node's turns until the group has a new leader.
-    async fn run_succession(&self, ended: NodeId) {
+    pub async fn run_succession(&self, ended: NodeId) {
         let Some((rank, count)) = self.succession_rank(ended) else { return };
         // An election takes less than one turn, unless a disk is slow.
         let turn = Duration::from_millis(self.tuning.heartbeat_ms / 2);

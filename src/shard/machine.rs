@@ -11,13 +11,16 @@ use openraft::{EntryPayload, OptionalSend, RaftSnapshotBuilder, Snapshot};
 use tokio::sync::watch;
 use tracing::info;
 
-use super::content::{Content, Frozen, Proposed};
+use super::files::blocking;
+use super::snapshot::data::SnapshotData;
+use super::snapshot::store::SnapshotStore;
+use super::state::content::{Content, Frozen, Proposed};
+use super::types::{Entry, LogId, Membership, Replies, SnapshotMeta, TypeConfig, group_name};
 use crate::ledger::model::ids::ShardId;
-use crate::shard::snapshot::data::SnapshotData;
-use crate::shard::snapshot::store::SnapshotStore;
-use crate::shard::types::{Entry, LogId, Membership, Replies, SnapshotMeta, TypeConfig, group_name};
 use crate::telemetry::names;
 use crate::util::clock;
+
+pub type Raft = openraft::Raft<TypeConfig, Machine>;
 
 /// Number of entries applied between yields, so that a long replay does not starve other tasks.
 const ENTRIES_PER_YIELD: u32 = 16;
@@ -264,9 +267,4 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
         );
         Ok(Snapshot { meta, snapshot })
     }
-}
-
-/// Runs blocking I/O on the blocking thread pool.
-pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {
-    crate::util::blocking::run(work).await.map_err(io::Error::other)?
 }

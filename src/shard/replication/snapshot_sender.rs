@@ -16,11 +16,11 @@ use openraft::raft::SnapshotResponse;
 use serde::de::DeserializeOwned;
 use tracing::info;
 
-use super::data::SnapshotData;
+use super::network::{AskError, Network};
+use super::wire::{self, GroupRejection, Kind, SnapshotBegin, SnapshotChunk, SnapshotEnd};
 use crate::interfaces::peers::{Lane, NodeId, Service};
-use crate::shard::replication::network::{AskError, Network};
-use crate::shard::replication::wire::{self, GroupRejection, Kind, SnapshotBegin, SnapshotChunk, SnapshotEnd};
-use crate::shard::state::machine::blocking;
+use crate::shard::files::blocking;
+use crate::shard::snapshot::data::SnapshotData;
 use crate::shard::types::{SnapshotMeta, TypeConfig, Vote, group_name};
 use crate::telemetry::names;
 use crate::util::clock;

@@ -5,14 +5,13 @@ use futures_util::{StreamExt, stream};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use tokio::sync::oneshot;
 use tracing::debug;
 
-use super::changes::ChangeError;
+use super::Shards;
 use crate::interfaces::peers::NodeId;
+use crate::shard::group::changes::ChangeError;
 use crate::shard::group::meta_group::MetaGroup;
 use crate::shard::group::shard_group::Group;
-use crate::shard::shards::Shards;
 
 /// Maximum number of concurrent transfers.
 const CONCURRENT_TRANSFERS_MAX: usize = 4;
@@ -118,49 +117,4 @@ fn choose(successors: Vec<NodeId>, assigned: &Mutex<BTreeMap<NodeId, usize>>, lo
     let to = successors.into_iter().min_by_key(|node| load(*node).saturating_add(assigned.get(node).copied().unwrap_or(0)))?;
     *assigned.entry(to).or_insert(0) += 1;
     Some(to)
-}
-
-/// A request to pause the proposer. Commands stay queued while it lasts.
-pub struct Hold {
-    /// `None` once the requester has been notified that nothing is in flight.
-    held: Option<oneshot::Sender<()>>,
-    released: oneshot::Receiver<()>,
-}
-
-/// The requester's side of a [`Hold`]. Dropping it ends the hold.
-pub struct Holder {
-    is_held: oneshot::Receiver<()>,
-    release: oneshot::Sender<()>,
-}
-
-impl Hold {
-    pub fn new() -> (Hold, Holder) {
-        let (held, is_held) = oneshot::channel();
-        let (release, released) = oneshot::channel();
-        (Hold { held: Some(held), released }, Holder { is_held, release })
-    }
-
-    /// Notifies the requester that nothing is in flight.
-    pub fn notify_held(&mut self) {
-        if let Some(held) = self.held.take() {
-            // The requester may have timed out.
-            held.send(()).ok();
-        }
-    }
-
-    /// Waits until the hold ends. Cancel safe.
-    pub async fn released(&mut self) {
-        // The sender is only ever dropped.
-        (&mut self.released).await.ok();
-    }
-}
-
-impl Holder {
-    /// Waits until nothing is in flight. The hold lasts until the returned sender is dropped. Returns `None` if the
-    /// proposer has stopped.
-    pub async fn held(self) -> Option<oneshot::Sender<()>> {
-        let Holder { is_held, release } = self;
-        is_held.await.ok()?;
-        Some(release)
-    }
 }

@@ -9,22 +9,21 @@ use openraft::raft::{AppendEntriesRequest, TransferLeaderRequest, VoteRequest};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, oneshot};
 use tracing::warn;
 
-use super::network::Network;
-use super::rejoin_guard::RejoinGuard;
-use super::wire;
-use super::wire::{GroupRejection, Kind, WireAppendResponse, WireVoteRequest};
+use super::healing;
 use crate::interfaces::peers::{NodeId, PeerResponder, Serve};
 use crate::ledger::model::ids::ShardId;
 use crate::shard::group::groups::Groups;
-use crate::shard::healing;
-use crate::shard::snapshot::receiver::{ReceivedCopy, SnapshotReceiver};
-use crate::shard::snapshot::store::SnapshotStore;
-use crate::shard::types::{Raft, TypeConfig, group_name};
+use crate::shard::replication::endpoint::GroupEndpoint;
+use crate::shard::replication::rejoin_guard::RejoinGuard;
+use crate::shard::replication::snapshot_receiver::{ReceivedCopy, SnapshotReceiver};
+use crate::shard::replication::wire;
+use crate::shard::replication::wire::{GroupRejection, Kind, WireAppendResponse, WireVoteRequest};
+use crate::shard::types::{TypeConfig, group_name};
 use crate::util::throttle::LogThrottle;
 
 /// Maximum number of concurrent messages per group: enough for a heartbeat, an append and a vote from several nodes.
@@ -171,7 +170,7 @@ fn encode_result<T: Serialize, E>(result: Result<T, E>) -> Result<Bytes, GroupRe
 
 #[test]
 fn vote_is_denied_to_a_candidate_behind_the_guard() {
-    use super::rejoin_guard::LeftAt;
+    use crate::shard::replication::rejoin_guard::LeftAt;
     use crate::shard::types::{CommittedLeader, LogId};
     let id = |(term, index)| LogId::new(CommittedLeader::new(term), index);
     let may = |guard: Option<u64>, last: Option<(u64, u64)>| {
@@ -183,14 +182,4 @@ fn vote_is_denied_to_a_candidate_behind_the_guard() {
     assert!(may(None, None) && may(Some(41), Some((3, 41))) && may(Some(41), Some((4, 41))));
     assert!(!may(Some(41), None) && !may(Some(41), Some((3, 40))));
     assert!(!may(Some(41), Some((2, 90))), "a longer log from an older term must be rejected");
-}
-
-/// The parts of a group that handle incoming messages.
-#[derive(Clone)]
-pub struct GroupEndpoint {
-    pub raft: Raft,
-    pub snapshots: Arc<SnapshotStore>,
-    pub guard: Arc<RejoinGuard>,
-    pub network: Network,
-    pub leader_messages: Arc<AtomicU64>,
 }

@@ -9,10 +9,10 @@ use tokio::sync::oneshot;
 use tracing::{info, warn};
 
 use super::changes::ChangeError;
-use super::members::Members;
+use super::raft_group::RaftGroup;
+use super::shard_group::Group;
 use crate::interfaces::peers::NodeId;
-use crate::shard::group::raft_group::RaftGroup;
-use crate::shard::group::shard_group::Group;
+use crate::shard::replication::members::Members;
 use crate::shard::types::group_name;
 use crate::util::clock;
 

@@ -1,7 +1,26 @@
 //! Starts and stops a node's Raft groups and routes each command to its shard.
 //!
 //! Every node runs a group for every shard. Each group's membership determines which nodes hold a replica.
+//!
+//! The other files hold the work that spans groups:
+//!
+//! - Requests: `service` dispatches Raft messages, `read` serves linearizable reads, `export` streams backups, and
+//!   `state_hash` hashes replicas for comparison.
+//! - Placement: `ownership` reports and changes it, `hand_over` moves all leaders away, and `wipe` deletes a replica.
+//! - Background tasks: `upkeep` frees memory, `rewrite` removes erased users from files, and `healing` repairs damage.
 
+mod service;
+mod read;
+mod export;
+mod state_hash;
+mod ownership;
+mod hand_over;
+pub(super) mod wipe;
+mod upkeep;
+mod rewrite;
+mod healing;
+
+use std::iter::once;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -12,10 +31,13 @@ use tokio::sync::{Semaphore, watch};
 use tokio::task::AbortHandle;
 use tracing::{error, info};
 
+use self::healing::scrub;
+use self::service::RaftService;
+use super::backup::restore::OUTCOMES_MOVED_BY;
 use super::config::ShardsConfig;
 use super::data_dir::home::Home;
 use super::data_dir::identity::Identity;
-use super::erasure::{self, Erasures};
+use super::erasure::Erasures;
 use super::error::ShardError;
 use super::group::advance_pace::NodeAdvances;
 use super::group::commit_clock::CommitClock;
@@ -25,11 +47,8 @@ use super::group::queue::Queue;
 use super::group::raft_group::{Common, raft_config};
 use super::group::shard_group::{Group, StartState};
 use super::hash;
-use super::healing::{self, scrub};
-use super::replication::service::RaftService;
-use super::responses::upkeep;
 use super::state::replicated::Replicated;
-use super::state::spill;
+use super::types::group_name;
 use crate::interfaces::peers::{NodeId, Peers, Serve};
 use crate::interfaces::{Done, EffectSink, Propose, ProposeError};
 use crate::ledger::model::ids::{ShardId, UserId};
@@ -160,6 +179,21 @@ impl Shards {
     #[must_use]
     pub fn is_sound(&self) -> bool {
         !self.groups.meta.is_failed() && !self.groups.iter().any(|group| group.core.is_failed())
+    }
+
+    /// Whether this cluster was created by a restore, which shows in its outcome numbers. Returns `None` if shard 0
+    /// cannot be read without waiting.
+    #[must_use]
+    pub fn is_restored(&self) -> Option<bool> {
+        self.groups.peek(ShardId(0))?.ledger.try_read(|ledger| ledger.outcomes().last() >= OUTCOMES_MOVED_BY.start)
+    }
+
+    /// Describes this node's damaged files, with their shards. Does not block.
+    #[must_use]
+    pub fn damage(&self) -> Vec<String> {
+        let shards: Vec<_> = self.groups.iter().collect();
+        let cores = shards.iter().map(|group| &group.core).chain(once(&self.groups.meta.core));
+        cores.filter_map(|core| Some(format!("shard {}: {}", group_name(core.id), core.snapshots.damage()?))).collect()
     }
 
     /// Rejects new commands, completes those in flight, stops all groups, syncs the log and unlocks the data directory.
@@ -353,13 +387,13 @@ fn assemble(opened: OpenedGroups, home: Home, identity: Identity, runtime: Handl
     };
     let shards = Arc::new(shards);
     if let Some(folder) = shards.home.spill_folder() {
-        tokio::spawn(spill::spill_all(Arc::downgrade(&shards.groups), folder));
+        tokio::spawn(upkeep::spill_all(Arc::downgrade(&shards.groups), folder));
     }
     tokio::spawn(upkeep::tidy_all(Arc::downgrade(&shards.groups)));
     let erase_within = Duration::from_millis(shards.common.config.tuning.erase_within_ms);
-    tokio::spawn(erasure::report_age(Arc::downgrade(&shards.common.erasures), erase_within));
+    tokio::spawn(rewrite::report_age(Arc::downgrade(&shards.common.erasures), erase_within));
     let spill_folder = shards.home.spill_folder();
-    tokio::spawn(erasure::rewrite_when_due(Arc::downgrade(&shards.groups), Arc::downgrade(&shards.common), erase_within, spill_folder));
+    tokio::spawn(rewrite::rewrite_when_due(Arc::downgrade(&shards.groups), Arc::downgrade(&shards.common), erase_within, spill_folder));
     if shards.common.config.data_dir.is_some() {
         let every = Some(shards.common.config.tuning.scrub_every_ms).filter(|ms| *ms > 0).map(Duration::from_millis);
         let scrubbing = every.map(|every| tokio::spawn(scrub::scrub_all(Arc::downgrade(&shards.groups), every)));

@@ -7,11 +7,11 @@ use std::time::Duration;
 use async_trait::async_trait;
 use xxhash_rust::xxh3::Xxh3;
 
+use super::Shards;
 use crate::interfaces::replicas::{ReplicaBusy, ReplicaState, ReplicaStates, Replicas};
 use crate::ledger::Ledger;
 use crate::ledger::model::ids::ShardId;
 use crate::shard::group::shard_group::Group;
-use crate::shard::shards::Shards;
 use crate::util::blocking;
 
 /// An apply takes microseconds, so this many collisions with one indicate a real problem.

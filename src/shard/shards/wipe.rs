@@ -8,16 +8,16 @@ use openraft::ServerState;
 use tokio::sync::oneshot;
 use tracing::{error, info};
 
-use super::changes::ChangeError;
-use super::rejoin_guard::LeftAt;
+use super::Shards;
 use crate::ledger::model::ids::ShardId;
 use crate::shard::error::ShardError;
+use crate::shard::files::blocking;
+use crate::shard::group::changes::ChangeError;
 use crate::shard::group::raft_group::{Common, Emptied};
 use crate::shard::group::shard_group::{Group, StartState};
 use crate::shard::log::committer::{Committer, Request};
 use crate::shard::log::raft_log::LogShared;
-use crate::shard::shards::Shards;
-use crate::shard::state::machine::blocking;
+use crate::shard::replication::rejoin_guard::LeftAt;
 
 /// Number of entries deleted per request, so that other groups' appends are not delayed.
 const DELETIONS_AT_A_TIME: u64 = 1024;

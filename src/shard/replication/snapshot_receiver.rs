@@ -10,13 +10,13 @@ use openraft::Snapshot;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tracing::{info, warn};
 
-use super::data::{LENGTH_MAX_BYTES, SnapshotData, Spool};
-use super::format::{self, ReadError};
+use super::endpoint::GroupEndpoint;
+use super::wire::{self, GroupRejection, Kind, SnapshotBegin, SnapshotChunk, SnapshotEnd};
 use crate::interfaces::peers::{NodeId, PeerResponder};
 use crate::ledger::model::ids::ShardId;
-use crate::shard::replication::service::GroupEndpoint;
-use crate::shard::replication::wire::{self, GroupRejection, Kind, SnapshotBegin, SnapshotChunk, SnapshotEnd};
-use crate::shard::state::machine::blocking;
+use crate::shard::files::blocking;
+use crate::shard::snapshot::data::{LENGTH_MAX_BYTES, SnapshotData, Spool};
+use crate::shard::snapshot::format::{self, ReadError};
 use crate::shard::types::{SnapshotMeta, group_name};
 
 /// Maximum number of concurrent transfers. Each needs as much space as a shard.

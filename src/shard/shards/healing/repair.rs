@@ -21,27 +21,25 @@ use tracing::{debug, error};
 
 use crate::interfaces::peers::{Lane, NodeId};
 use crate::ledger::model::ids::ShardId;
-use crate::shard::Shards;
-use crate::shard::data_dir::files;
 use crate::shard::erasure::Erasures;
 use crate::shard::error::ShardError;
-use crate::shard::group::raft_group::{Common, snapshot_folder};
+use crate::shard::files;
+use crate::shard::files::blocking;
+use crate::shard::group::raft_group::{Common, STAGING_EXTENSION, snapshot_folder};
 use crate::shard::group::shard_group::{Group, StartState};
 use crate::shard::log::committer::Request;
 use crate::shard::log::raft_log::GroupLog;
 use crate::shard::log::recovery::is_behind;
+use crate::shard::replication::snapshot_receiver::ReceivedCopy;
+use crate::shard::replication::snapshot_sender::SnapshotSender;
 use crate::shard::replication::wire::{self, CopyRequest, GroupRejection, Kind};
-use crate::shard::snapshot::receiver::ReceivedCopy;
-use crate::shard::snapshot::sender::SnapshotSender;
+use crate::shard::shards::Shards;
 use crate::shard::snapshot::store::SnapshotStore;
 use crate::shard::state::content::Content as _;
 use crate::shard::state::ledger_cell::LedgerCell;
-use crate::shard::state::machine::blocking;
 use crate::shard::types::{LogId, Vote};
 use crate::util::rng::rng;
 
-/// Added to the name of a group's folder, for the staging folder.
-pub const STAGING_EXTENSION: &str = "repair";
 /// The limit for a whole transfer. It ends earlier if the link breaks or a chunk times out.
 const COPY_TIMEOUT: Duration = Duration::from_secs(3_600);
 

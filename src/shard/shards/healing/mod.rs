@@ -10,17 +10,16 @@ mod repair;
 pub(super) mod scrub;
 
 use std::collections::BTreeMap;
-use std::iter::once;
 use std::sync::Weak;
 use std::time::{Duration, Instant};
 
 use tracing::{error, info, warn};
 
-pub(super) use self::repair::{STAGING_EXTENSION, send_copy};
+pub(super) use self::repair::send_copy;
 use super::Shards;
-use super::group::raft_group::RaftGroup;
-use super::types::group_name;
 use crate::ledger::model::ids::ShardId;
+use crate::shard::group::raft_group::RaftGroup;
+use crate::shard::types::group_name;
 use crate::util::clock;
 
 const PASS_INTERVAL: Duration = Duration::from_millis(500);
@@ -31,16 +30,6 @@ const RETRY_MAX: Duration = Duration::from_secs(16);
 struct Retry {
     not_before: Instant,
     pause: Duration,
-}
-
-impl Shards {
-    /// Describes this node's damaged files, with their shards. Does not block.
-    #[must_use]
-    pub fn damage(&self) -> Vec<String> {
-        let shards: Vec<_> = self.groups.iter().collect();
-        let cores = shards.iter().map(|group| &group.core).chain(once(&self.groups.meta.core));
-        cores.filter_map(|core| Some(format!("shard {}: {}", group_name(core.id), core.snapshots.damage()?))).collect()
-    }
 }
 
 /// Repairs one shard at a time, until the shards are dropped.
