@@ -53,8 +53,8 @@ def wait_for(what: str, is_so: Callable[[], Any], seconds: float = 60) -> Any:
     raise TimeoutError(f"after {seconds:.0f} s: {what}")
 
 
-def get(port: int, path: str, key: str = "", method: str = "GET", body: Any = None, host: str = "127.0.0.1") -> tuple[int, str]:
-    connection = http.client.HTTPConnection(host, port, timeout=10)
+def get(port: int, path: str, key: str = "", method: str = "GET", body: Any = None, host: str = "127.0.0.1", timeout_s: float = 10) -> tuple[int, str]:
+    connection = http.client.HTTPConnection(host, port, timeout=timeout_s)
     with contextlib.closing(connection):
         headers = {"Accept": "application/json", "Content-Type": "application/json", **({"Authorization": f"Bearer {key}"} if key else {})}
         connection.request(method, path, None if body is None else json.dumps(body), headers)
