@@ -118,8 +118,7 @@ def large_read(options: Options) -> None:
     count = 10_000
     with cluster.create(options.folder, [inputs.current_binary()] * 3) as (network, nodes):
         cluster.start(nodes)
-        # Forwarded acks can overtake each other, and an overtaken step has no outcome.
-        load.add_outcomes(nodes[0], count, acks_per_request=1)
+        load.add_outcomes(nodes[0], count)
         cluster.wait_until_balanced(nodes)
         network.set_link(options.link)
         assert_stays_healthy(nodes)
@@ -147,7 +146,7 @@ def restart_memory(options: Options) -> None:
     settings = {"ENGAGE_CLUSTER__SNAPSHOT_LOG_BYTES": f"{max(1, options.mib // 18)}MiB"}
     with cluster.create(options.folder, [inputs.current_binary()], settings) as (_, [node]):
         cluster.start([node])
-        running_mib = peak_memory_mib(node, lambda: load.add_outcomes(node, options.mib * MIB // load.ANSWER_BYTES, acks_per_request=10))
+        running_mib = peak_memory_mib(node, lambda: load.add_outcomes(node, options.mib * MIB // load.ANSWER_BYTES))
         assert node.stop() == 0
         node.start()
         restart_mib = peak_memory_mib(node, lambda: cluster.wait_until_balanced([node]))

@@ -38,9 +38,10 @@ def add_deliveries(node: Node, mib: int) -> None:
         publish_bulk(node, {"items": [{"user": user, "id": "backlog", "payload": random_text(user, payload_bytes)} for user in users]})
 
 
-def add_outcomes(node: Node, count: int, acks_per_request: int) -> None:
+def add_outcomes(node: Node, count: int) -> None:
     """Acks steps with long answers. The count is rounded down to hundreds."""
     steps = 100
+    acks_per_request = 10
 
     def answer(delivery: Any) -> None:
         user = delivery["user"]

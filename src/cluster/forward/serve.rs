@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use futures_util::FutureExt as _;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 use tracing::debug;
@@ -13,7 +14,7 @@ use crate::cluster::format;
 use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::peers::{NodeId, PeerResponder, Serve};
 use crate::interfaces::{Read, ReadError};
-use crate::ledger::Applied;
+use crate::ledger::{Applied, Command};
 
 /// Maximum concurrent calls from other nodes. More are rejected as overloaded. Visitors get half.
 const CALLS_MAX: usize = 16_384;
@@ -55,12 +56,22 @@ impl Serve for ServeCalls {
             return responder.send(encode_response(Err(CallError::Overloaded)));
         };
         let local = self.local.clone();
-        self.runtime.spawn(async move {
+        let is_answer =
+            matches!(call.request, OwnerRequest::Command(Command::Ack { .. } | Command::Dismiss { .. } | Command::DismissWithData { .. }));
+        let mut serving = Box::pin(async move {
             let timeout = call.timeout();
             let response = tokio::time::timeout(timeout, local.handle(call.request)).await.unwrap_or(Err(CallError::Unknown));
             responder.send(encode_response(response));
             drop(permit);
         });
+        // Spawned tasks start in any order, but a user's acks must keep theirs. The first poll submits the command.
+        if is_answer {
+            let _runtime = self.runtime.enter();
+            if serving.as_mut().now_or_never().is_some() {
+                return;
+            }
+        }
+        self.runtime.spawn(serving);
     }
 }
 

@@ -9,7 +9,7 @@ use tokio::runtime::Handle;
 use super::*;
 use crate::cluster::forward::serve::ServeCalls;
 use crate::cluster::testing::{Net, shard_of, until};
-use crate::interfaces::peers::NodeId;
+use crate::interfaces::peers::{NodeId, PeerResponder, Serve as _};
 use crate::interfaces::testing::LoneLedger;
 use crate::ledger::model::command::{Ack, By};
 use crate::ledger::model::engagement::Engagement;
@@ -266,6 +266,16 @@ async fn full_queue_retries_publish_but_not_ack() {
     let acked = nodes[0].router.call(Command::Ack { user: user(), by: By::posted(DeviceId::parse("d").unwrap()), ack }).await;
     assert_eq!(acked, Err(CallError::Overloaded));
     assert!(is_queued(nodes[0].router.call(publish("e")).await));
+}
+
+#[tokio::test]
+async fn forwarded_ack_is_submitted_before_the_next_message_is_read() {
+    let owner = FakeOwner::new();
+    let service = ServeCalls::new(owner.clone(), owner.shards.clone(), Handle::current());
+    let ack = Ack::new(EngagementId::parse("e").unwrap(), "w1".parse().unwrap(), 0, None);
+    let request = OwnerRequest::Command(Command::Ack { user: user(), by: By::posted(DeviceId::parse("d").unwrap()), ack });
+    service.asked(NodeId(2), format::encode(&Call::new(request, Duration::from_secs(5))), PeerResponder::new(drop));
+    assert_eq!(owner.calls.load(Ordering::Relaxed), 1);
 }
 
 #[tokio::test(start_paused = true)]

@@ -10,7 +10,7 @@ use crate::cluster::format;
 use crate::interfaces::calls::CallError;
 use crate::interfaces::read::{Answer, Query};
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
-use crate::ledger::model::engagement::{Engagement, Payload, Targets};
+use crate::ledger::model::engagement::{DATA_MAX_BYTES, Engagement, Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::reply::PublishReply;
 use crate::ledger::model::view::{DeliveryView, EngagementView, FeedState, MergeView, UserView};
@@ -22,8 +22,8 @@ use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
 use crate::ledger::{Applied, Command};
 
-/// Maximum size of a response.
-const RESPONSE_MAX_BYTES: usize = 4 * 1024 * 1024;
+/// Maximum size of a response. It fits a full page of outcomes, each with the longest data and IDs.
+const RESPONSE_MAX_BYTES: usize = OUTCOMES_MAX * (DATA_MAX_BYTES + 1024);
 /// Maximum deliveries per request. Each has up to 4 KiB of data.
 pub(crate) const DELIVERIES_MAX: usize = 256;
 /// Maximum user IDs per search.
@@ -216,16 +216,13 @@ mod tests {
         assert_eq!(encode_response(Ok(expired.into()))[..], [1, 0, 5, 1, 7]);
     }
 
-    #[test]
-    fn long_timeline_keeps_newest_entries() {
-        let id = EngagementId::parse(&"e".repeat(128)).unwrap();
-        let user = UserId::parse(&"u".repeat(128)).unwrap();
-        let outcome = |at| Outcome {
+    fn outcome(at: u64) -> Outcome {
+        Outcome {
             at: LedgerTime(at),
             what: OutcomeKind::Offered,
-            user: user.clone(),
+            user: UserId::parse(&"u".repeat(128)).unwrap(),
             device: None,
-            id: id.clone(),
+            id: EngagementId::parse(&"e".repeat(128)).unwrap(),
             window: None,
             step: 0,
             reason: None,
@@ -233,7 +230,18 @@ mod tests {
             is_anonymous: false,
             variant: None,
             revision: 0,
-        };
+        }
+    }
+
+    #[test]
+    fn page_of_the_longest_outcomes_fits() {
+        let longest = Outcome { data: Some(Payload(vec![b'1'; DATA_MAX_BYTES].into())), ..outcome(u64::MAX) };
+        let page = Answer::Outcomes(Ok(vec![(u64::MAX, longest); OUTCOMES_MAX]));
+        assert_eq!(format::decode::<Result<OwnerResponse, CallError>>(&encode_response(Ok(page.into()))).unwrap().err(), None);
+    }
+
+    #[test]
+    fn long_timeline_keeps_newest_entries() {
         let view = EngagementView { deliveries: Vec::new(), timeline: (0..40_000).map(outcome).collect() };
         let bytes = encode_response(Ok(OwnerResponse::Engagement(Some(view))));
         assert!(bytes.len() <= RESPONSE_MAX_BYTES);
