@@ -24,6 +24,7 @@ impl fmt::Display for NodeId {
 pub enum Lane {
     Raft,
     Session,
+    /// All bulk traffic: snapshots, backups, the backlog of a lagging replica, and large responses.
     Snapshot,
 }
 
@@ -105,6 +106,11 @@ pub trait Peers: Send + Sync {
     /// version of another member may still be unknown.
     fn version_of(&self, _node: NodeId) -> Version {
         self.version()
+    }
+
+    /// Returns `false` if there is no link to `node`, so that the caller need not prepare a message.
+    fn may_reach(&self, _node: NodeId) -> bool {
+        true
     }
 
     /// Sends a one-way message. Messages on one lane arrive in order unless the link breaks.

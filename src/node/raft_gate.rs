@@ -26,6 +26,10 @@ impl Peers for GatedPeers {
         self.0.version_of(node)
     }
 
+    fn may_reach(&self, node: NodeId) -> bool {
+        self.0.may_reach(node)
+    }
+
     fn tell(&self, to: NodeId, lane: Lane, service: Service, body: Bytes) -> Result<(), PeerError> {
         if self.0.is_heard() { self.0.tell(to, lane, service, body) } else { Err(PeerError::NotSent) }
     }

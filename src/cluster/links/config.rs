@@ -148,7 +148,7 @@ impl Default for LinkTuning {
             frame_max_bytes: 16 * MIB,
             raft_lane: LaneLimit { bytes: 32 * MIB, frames: 65_536 },
             session_lane: LaneLimit { bytes: 16 * MIB, frames: 65_536 },
-            snapshot_lane: LaneLimit { bytes: 8 * MIB, frames: 1_024 },
+            snapshot_lane: LaneLimit { bytes: 32 * MIB, frames: 1_024 },
             asks_max: 65_536,
             handshakes_max: 32,
             guests_max: 32,

@@ -14,6 +14,9 @@ use super::rejection::LinkRejection;
 use super::shared::LinkState;
 use crate::interfaces::peers::{Lane, PeerResponder, Serve, Service};
 
+/// A longer response, such as a page of outcomes, would delay the calls and sessions behind it on a narrow link.
+const SESSION_RESPONSE_MAX_BYTES: usize = 64 * 1024;
+
 /// The handler of each service.
 #[derive(Default)]
 pub struct Services([OnceLock<Arc<dyn Serve>>; Service::ALL.len()]);
@@ -85,7 +88,9 @@ impl ReturnPath {
     }
 
     fn push(&self, kind: Kind, body: Bytes) -> bool {
-        self.link.send(self.lane, Outgoing { kind, service: 0, id: self.id, body }).is_ok()
+        let is_bulk = self.lane == Lane::Session && body.len() > SESSION_RESPONSE_MAX_BYTES;
+        // Every release finds a response's request by its ID, on any lane.
+        self.link.send(if is_bulk { Lane::Snapshot } else { self.lane }, Outgoing { kind, service: 0, id: self.id, body }).is_ok()
     }
 }
 

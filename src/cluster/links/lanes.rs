@@ -1,11 +1,8 @@
 //! The send queues of one link, one bounded queue per lane, and the scheduling of fragments into writes.
 //!
 //! A write holds about 256 KiB and is filled in priority order: control frames, Raft, sessions, snapshots. To prevent
-//! starvation, a lane that was left out of eight writes sends one fragment first.
-//!
-//! If the peer reads slowly, megabytes can pile up in the kernel buffers and delay urgent messages. Snapshot data in
-//! flight is therefore limited to 1 MiB: the sender inserts marks, and the peer acknowledges each mark after handling
-//! the data before it.
+//! starvation, a lane that was left out of eight writes sends one fragment first. The snapshot lane also waits for its
+//! [`Window`].
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -15,15 +12,14 @@ use tokio::sync::Notify;
 
 use super::config::LaneLimit;
 use super::frame::{FRAGMENT_MAX_BYTES, HEADER_BYTES, Header, Kind, LANES, Rest, index_of};
+use super::window::Window;
 use crate::interfaces::peers::Lane;
+use crate::util::clock;
 
 /// Target size of one write. The last fragment may exceed it.
 pub const WRITE_BYTES: usize = 256 * 1024;
 /// Number of writes that a lane may be left out of before it goes first.
 const STARVED_WRITES: u32 = 8;
-/// Limit on snapshot data in flight. It can be exceeded by one fragment.
-const WINDOW_BYTES: u64 = 1024 * 1024;
-const MARK_EVERY_BYTES: u64 = WINDOW_BYTES / 4;
 /// Maximum queued control frames.
 const CONTROL_MAX: usize = 64;
 
@@ -56,31 +52,6 @@ struct Queue {
     limit: LaneLimit,
 }
 
-/// Flow control for snapshot data. Counts start when the link comes up.
-#[derive(Default)]
-struct Window {
-    sent_bytes: u64,
-    marked_bytes: u64,
-    /// Bytes that the peer has acknowledged.
-    acked_bytes: u64,
-}
-
-impl Window {
-    fn is_open(&self) -> bool {
-        self.sent_bytes - self.acked_bytes < WINDOW_BYTES
-    }
-
-    /// Counts a sent fragment. Returns a mark if one is due.
-    fn sent(&mut self, bytes: usize) -> Option<Fragment> {
-        self.sent_bytes += u64::try_from(bytes).unwrap_or(u64::MAX);
-        if self.sent_bytes - self.marked_bytes < MARK_EVERY_BYTES {
-            return None;
-        }
-        self.marked_bytes = self.sent_bytes;
-        Some(Fragment { header: Header::bare(Kind::Mark, self.sent_bytes), bytes: Bytes::new() })
-    }
-}
-
 struct LaneState {
     window: Window,
     control: VecDeque<Header>,
@@ -102,7 +73,7 @@ impl Lanes {
     pub fn new(limits: [LaneLimit; 3]) -> Lanes {
         let queues = limits.map(|limit| Queue { waiting: VecDeque::new(), bytes: 0, sent_bytes: 0, starved_writes: 0, limit });
         Lanes {
-            state: Mutex::new(LaneState { window: Window::default(), control: VecDeque::new(), queues, is_closed: false, last: None }),
+            state: Mutex::new(LaneState { window: Window::new(), control: VecDeque::new(), queues, is_closed: false, last: None }),
             changed: Notify::new(),
         }
     }
@@ -142,11 +113,7 @@ impl Lanes {
 
     /// Records the acknowledgement of a mark.
     pub fn ack_mark(&self, mark: u64) {
-        let mut state = self.lock();
-        // The peer cannot acknowledge more than was marked.
-        let window = &mut state.window;
-        window.acked_bytes = window.acked_bytes.max(mark.min(window.marked_bytes));
-        drop(state);
+        self.lock().window.record_ack(mark, clock::monotonic());
         self.changed.notify_one();
     }
 
@@ -235,11 +202,21 @@ struct WriteBuilder<'a> {
 }
 
 impl WriteBuilder<'_> {
+    /// Returns the maximum size of a lane's next fragment, or `None` if it must wait.
+    fn next_fragment_bytes(&mut self, lane: Lane) -> Option<usize> {
+        match lane {
+            _ if self.remaining_bytes == 0 => None,
+            Lane::Snapshot => self.window.next_fragment_bytes(clock::monotonic()),
+            Lane::Raft | Lane::Session => Some(FRAGMENT_MAX_BYTES),
+        }
+    }
+
     fn add(&mut self, fragment: Fragment) {
-        self.remaining_bytes = self.remaining_bytes.saturating_sub(fragment.bytes.len() + HEADER_BYTES);
-        let mark = if fragment.header.lane == Lane::Snapshot { self.window.sent(fragment.bytes.len() + HEADER_BYTES) } else { None };
+        let bytes = fragment.bytes.len() + HEADER_BYTES;
+        self.remaining_bytes = self.remaining_bytes.saturating_sub(bytes);
+        let mark = if fragment.header.lane == Lane::Snapshot { self.window.record_sent(bytes, clock::monotonic()) } else { None };
         self.write.push(fragment);
-        self.write.extend(mark);
+        self.write.extend(mark.map(|id| Fragment { header: Header::bare(Kind::Mark, id), bytes: Bytes::new() }));
     }
 }
 
@@ -260,17 +237,14 @@ impl Queue {
         let is_waiting = !self.waiting.is_empty();
         self.starved_writes = if is_waiting && builder.remaining_bytes == 0 { self.starved_writes + 1 } else { 0 };
         for _ in 0..count_max {
-            if builder.remaining_bytes == 0 || (lane == Lane::Snapshot && !builder.window.is_open()) {
-                return;
-            }
-            let Some(fragment) = self.next_fragment(lane) else { return };
+            let Some(fragment) = self.next_fragment(lane, builder) else { return };
             builder.add(fragment);
         }
     }
 
-    fn next_fragment(&mut self, lane: Lane) -> Option<Fragment> {
+    fn next_fragment(&mut self, lane: Lane, builder: &mut WriteBuilder<'_>) -> Option<Fragment> {
         let first = self.waiting.front()?;
-        let end = first.body.len().min(self.sent_bytes + FRAGMENT_MAX_BYTES);
+        let end = first.body.len().min(self.sent_bytes + builder.next_fragment_bytes(lane)?);
         let bytes = first.body.slice(self.sent_bytes..end);
         let rest = if end < first.body.len() { Rest::Follows } else { Rest::None };
         let header = Header { kind: first.kind, lane, service: first.service, id: first.id, len_bytes: bytes.len(), rest };

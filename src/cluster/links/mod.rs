@@ -6,7 +6,7 @@
 //!
 //! # Guarantees
 //!
-//! - Messages on one lane arrive in order and at most once.
+//! - Messages on one lane arrive in order and at most once. A large response moves to the snapshot lane.
 //! - A gap is always reported: the call returns [`PeerError::NotSent`], or watchers see the link go down.
 //! - Links to a node are numbered. Messages on a later link were sent after those on an earlier one.
 //! - The handshake authenticates the peer. Confidentiality and integrity of later traffic require TLS.
@@ -36,6 +36,7 @@ mod socket;
 mod starting;
 mod tls;
 mod unformed;
+mod window;
 
 #[cfg(test)]
 mod tests;
@@ -142,6 +143,10 @@ impl Peers for Links {
 
     fn version_of(&self, node: NodeId) -> Version {
         Version(self.shared.members().version_of(node))
+    }
+
+    fn may_reach(&self, node: NodeId) -> bool {
+        self.shared.link_to(node).is_some()
     }
 
     /// A full lane returns [`PeerError::NotSent`] while the link stays up. The caller must handle the gap, by resending

@@ -38,9 +38,9 @@ fn lane_limits_bytes_and_frames() {
 fn writes_are_limited_and_prioritized() {
     let lanes = Lanes::new([LIMIT; 3]);
     lanes.push(Lane::Snapshot, message(1, 2 * 1024 * 1024)).unwrap();
+    lanes.push(Lane::Session, message(2, WRITE_BYTES + 10)).unwrap();
     let first = next(&lanes);
     assert!(first.len() <= WRITE_BYTES / FRAGMENT_MAX_BYTES + 1, "{}", first.len());
-    lanes.push(Lane::Session, message(2, 10)).unwrap();
     lanes.push(Lane::Raft, message(3, 10)).unwrap();
     lanes.push_control(Header::bare(Kind::Ping, 4));
     let ids: Vec<u64> = next(&lanes).iter().map(|fragment| fragment.header.id).take(4).collect();
@@ -76,7 +76,7 @@ fn window_limits_snapshot_data_in_flight() {
         sent_bytes += write.iter().map(|fragment| fragment.bytes.len()).sum::<usize>();
         marks.extend(write.drain(..).map(|fragment| fragment.header).filter(|header| header.kind == Kind::Mark).map(|header| header.id));
     }
-    assert!((1024 * 1024..=1024 * 1024 + FRAGMENT_MAX_BYTES).contains(&sent_bytes), "{sent_bytes}");
+    assert_eq!(sent_bytes, 32 * 1024);
     lanes.push(Lane::Raft, message(2, 10)).unwrap();
     assert_eq!(next(&lanes).len(), 1, "other lanes ignore the window");
     lanes.ack_mark(u64::MAX);

@@ -31,6 +31,15 @@ async fn snapshot_does_not_delay_heartbeats() {
 }
 
 #[tokio::test]
+async fn large_response_does_not_delay_calls() {
+    let (one, _two) = pair().await;
+    let echo = |bytes| one.links.ask(NodeId(2), Lane::Session, Service::Raft, Bytes::from(vec![7; bytes]), SOON);
+    let responses: FuturesUnordered<_> = [4 * CHUNK_BYTES, 10].into_iter().map(echo).collect();
+    let lengths: Vec<usize> = responses.map(|response| response.unwrap().len()).collect().await;
+    assert_eq!(lengths, [10, 4 * CHUNK_BYTES]);
+}
+
+#[tokio::test]
 async fn lane_fills_and_stuck_peer_times_out() {
     let mut config = config(1);
     config.tuning.session_lane = LaneLimit { bytes: 1024 * 1024, frames: 1_000 };
