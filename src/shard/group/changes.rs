@@ -10,11 +10,13 @@ use tracing::debug;
 
 use super::raft_group::RaftGroup;
 use crate::interfaces::peers::NodeId;
-use crate::shard::replication::members::Members;
+use crate::shard::replication::members::{Follower, Members};
 use crate::shard::types::{Node, TypeConfig, group_name};
 
 /// Maximum lag, in entries, of a learner being promoted. Commits might otherwise have to wait for it.
 const LAG_MAX: u64 = 256;
+/// The size of an entry that the limits on lag assume. Real entries can be 16 times as large.
+const LAG_ENTRY_BYTES: u64 = 4 * 1024;
 /// A member that has not responded for this many heartbeats counts as down.
 const HEARTBEATS_MAX: u64 = 10;
 
@@ -78,12 +80,16 @@ impl RaftGroup {
         if members.is_leader { Ok(members) } else { Err(ChangeError::NotLeader { leader: members.leader }) }
     }
 
-    /// Whether a member has responded recently and lags by at most `lag_max` entries.
+    /// Whether a member has responded recently and lags by at most `lag_max` entries of ordinary size.
     pub fn is_caught_up(&self, members: &Members, node: NodeId, lag_max: u64) -> bool {
         let response_age_max_ms = HEARTBEATS_MAX * self.tuning.heartbeat_ms;
-        let is_caught_up =
-            |lag: u64, answered_ms_ago: Option<u64>| lag <= lag_max && answered_ms_ago.is_some_and(|age_ms| age_ms <= response_age_max_ms);
-        node == self.me || members.follower(node).is_some_and(|follower| is_caught_up(follower.lag, follower.answered_ms_ago))
+        let is_caught_up = |follower: &Follower| {
+            let lag_bytes = self.log.bytes_after(members.last_index.checked_sub(follower.lag));
+            let backlog_bytes = lag_bytes.saturating_sub(self.log.bytes_after(Some(members.applied_index)));
+            follower.lag.max(backlog_bytes / LAG_ENTRY_BYTES) <= lag_max
+                && follower.answered_ms_ago.is_some_and(|age_ms| age_ms <= response_age_max_ms)
+        };
+        node == self.me || members.follower(node).is_some_and(is_caught_up)
     }
 
     fn check_voters(&self, members: &Members, target: &BTreeSet<NodeId>) -> Result<(), ChangeError> {

@@ -133,8 +133,9 @@ pub fn raft_config(tuning: &Tuning) -> Result<Arc<Config>, ShardError> {
         // timers.
         quorum_loss_probe_interval: Some(2 * tuning.election_max_ms + tuning.heartbeat_ms),
         enable_leader_restore: Some(false),
-        // Each entry is at most 64 KiB plus one command, so an append stays well below a link's frame limit.
-        max_payload_entries: 64,
+        // A replica gets one append per round trip, so this limits how fast it catches up on small entries. The log
+        // reader limits an append's size.
+        max_payload_entries: 1024,
         max_append_entries: Some(4096),
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: tuning.keep_log_entries,

@@ -223,7 +223,8 @@ fn to_range(range: impl RangeBounds<u64>) -> Range<u64> {
     start..end
 }
 
-fn entry_bytes(entry: &Entry) -> u64 {
+/// Approximate encoded size.
+pub fn entry_bytes(entry: &Entry) -> u64 {
     match &entry.payload {
         EntryPayload::Normal(data) => ENTRY_BYTES + data.bytes(),
         EntryPayload::Blank | EntryPayload::Membership(_) => ENTRY_BYTES,

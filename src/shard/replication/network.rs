@@ -17,6 +17,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tracing::warn;
 
+use super::backlog::Backlog;
 use super::in_transit::Sending;
 use super::postpone::postponed;
 use super::snapshot_sender::SnapshotSender;
@@ -27,6 +28,7 @@ use crate::ledger::model::ids::ShardId;
 use crate::shard::log::raft_log::LogShared;
 use crate::shard::snapshot::data::SnapshotData;
 use crate::shard::types::{META_GROUP, Node, TypeConfig, Vote, group_name};
+use crate::util::clock;
 use crate::util::throttle::LogThrottle;
 
 /// Pause before retrying an unreachable node. It can be short, because checking for a link is cheap.
@@ -37,6 +39,9 @@ const HEARTBEAT_TIMEOUT_FACTOR: u32 = 3;
 /// Timeout of a request that waits for the peer's disk, in heartbeat intervals. openraft accepts late responses, and a
 /// repeated request would wait for the same disk.
 const SYNC_TIMEOUT_FACTOR: u32 = 30;
+/// Additional time for a chunk of a backlog, which waits for all other traffic on its link. A retry would only add to
+/// that traffic, and a broken link fails the request immediately.
+const BACKLOG_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A follower's responses to appends.
 type AppendResponses<'a> = BoxStream<'a, Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>>;
@@ -60,6 +65,7 @@ pub struct Network {
 pub struct Client {
     network: Network,
     target: NodeId,
+    backlog: Backlog,
 }
 
 /// A failed request to another replica.
@@ -83,7 +89,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
     type Network = Client;
 
     async fn new_client(&mut self, target: u64, _node: &Node) -> Client {
-        Client { network: self.clone(), target: NodeId(target) }
+        Client { network: self.clone(), target: NodeId(target), backlog: Backlog::default() }
     }
 }
 
@@ -126,6 +132,26 @@ impl Client {
         let body = wire::encode_request(self.network.group, kind, message);
         Ok(self.network.ask(self.target, Lane::Raft, body, timeout).await?)
     }
+
+    /// Sends the entries of an append, or the first of them. Removes the others from `append`.
+    async fn send_entries(&mut self, append: &mut AppendEntriesRequest<TypeConfig>) -> Result<WireAppendResponse, AskError> {
+        let network = &self.network;
+        let committed = network.log.committed();
+        let has_uncommitted = network.log.last() > committed;
+        let lane = if network.group == META_GROUP { Lane::Raft } else { self.backlog.prepare(append, committed) };
+        let timeout = network.sync_timeout() + if lane == Lane::Raft { Duration::ZERO } else { BACKLOG_TIMEOUT };
+        let started = clock::monotonic();
+        network.unsynced.record_request(self.target);
+        let response = network.ask(self.target, lane, wire::encode_request(network.group, Kind::Append, append), timeout).await?;
+        if lane == Lane::Raft || append.last_log_id() >= committed {
+            network.unsynced.record_response(self.target);
+        }
+        if matches!(response, WireAppendResponse::Success) {
+            let is_awaited = has_uncommitted && network.log.committed() == committed;
+            self.backlog.record_accepted(append, lane, clock::monotonic().saturating_duration_since(started), is_awaited);
+        }
+        Ok(response)
+    }
 }
 
 impl From<AskError> for RPCError<TypeConfig> {
@@ -143,7 +169,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
 
     async fn append_entries(
         &mut self,
-        rpc: AppendEntriesRequest<TypeConfig>,
+        mut rpc: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<AppendResult<TypeConfig>, RPCError<TypeConfig>> {
         let response: WireAppendResponse = if rpc.entries.is_empty() {
@@ -151,10 +177,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
         } else if self.network.sending.is_given_up(self.target) {
             return Err(RPCError::Unreachable(Unreachable::new(&TooFarBehind)));
         } else {
-            self.network.unsynced.record_request(self.target);
-            let response = self.send_request(Kind::Append, &rpc, self.network.sync_timeout()).await?;
-            self.network.unsynced.record_response(self.target);
-            response
+            self.send_entries(&mut rpc).await?
         };
         Ok(response.into_result(&rpc).map_err(AskError::from)?)
     }
@@ -163,6 +186,10 @@ impl RaftNetworkV2<TypeConfig> for Client {
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
+        // Each retry would otherwise read an absent replica's backlog from the disk.
+        if !self.network.peers.may_reach(self.target) {
+            return Box::pin(std::future::ready(Err(AskError::from(PeerError::NotSent).into())));
+        }
         // Every node waits for metadata commits, so they are never postponed.
         if self.network.group == META_GROUP {
             return stream_append_sequential(self, input, option);

@@ -16,6 +16,7 @@ use openraft::raft::SnapshotResponse;
 use serde::de::DeserializeOwned;
 use tracing::info;
 
+use super::chunk_size::{CHUNK_DURATION, ChunkSize};
 use super::network::{AskError, Network};
 use super::wire::{self, GroupRejection, Kind, SnapshotBegin, SnapshotChunk, SnapshotEnd};
 use crate::interfaces::peers::{Lane, NodeId, Service};
@@ -26,9 +27,9 @@ use crate::telemetry::names;
 use crate::util::clock;
 use crate::util::rng::rng;
 
-const CHUNK_BYTES: usize = 128 * 1024;
-/// Timeout for the announcement and for each chunk.
-const CHUNK_TIMEOUT: Duration = Duration::from_secs(5);
+/// Timeout for the announcement and for each chunk, which may be queued behind other bulk traffic. The receiver gives
+/// up after the same time.
+const CHUNK_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Maximum time to wait for a busy receiver. Retries back off between the two pauses below.
 const BUSY_TIMEOUT: Duration = Duration::from_secs(60);
@@ -123,10 +124,11 @@ impl SnapshotSender {
     /// Returns the number of bytes sent.
     async fn send_chunks(&self, mut input: Box<dyn Read + Send>) -> Result<u64, StreamingError<TypeConfig>> {
         let mut offset_bytes = 0;
+        let mut size = ChunkSize::default();
         loop {
             let read = blocking(move || {
-                let mut chunk = Vec::with_capacity(CHUNK_BYTES);
-                input.by_ref().take(CHUNK_BYTES as u64).read_to_end(&mut chunk)?;
+                let mut chunk = Vec::with_capacity(size.bytes as usize);
+                input.by_ref().take(size.bytes).read_to_end(&mut chunk)?;
                 Ok((input, chunk))
             })
             .await;
@@ -139,7 +141,9 @@ impl SnapshotSender {
             }
             input = rest;
             let body = SnapshotChunk::encode(self.network.group, self.id, offset_bytes, &chunk);
+            let started = clock::monotonic();
             self.ask::<()>(body, CHUNK_TIMEOUT).await?;
+            size.record(chunk.len() as u64, clock::monotonic().saturating_duration_since(started), CHUNK_DURATION);
             offset_bytes += chunk.len() as u64;
         }
     }

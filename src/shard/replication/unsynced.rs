@@ -1,7 +1,7 @@
 //! Tracks how long each follower has been failing to sync the entries that it was sent.
 //!
 //! A follower responds to heartbeats without its disk, so they alone would make a stalled replica seem fit to vote or
-//! to lead.
+//! to lead. The chunks of a backlog count as one append.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};

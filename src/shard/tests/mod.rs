@@ -19,6 +19,7 @@ mod upgrades;
 mod snapshots;
 mod identity;
 mod replicas;
+mod catching_up;
 mod batching;
 mod commit_delay;
 mod commit_clock;

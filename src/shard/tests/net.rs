@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -10,9 +10,11 @@ use openraft::raft::AppendEntriesRequest;
 use tokio::sync::oneshot;
 
 use crate::interfaces::peers::{Lane, NodeId, PeerError, PeerResponder, Peers, Serve, Service};
+use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::version::Version;
 use crate::shard::replication::wire::{self, Kind};
 use crate::shard::types::TypeConfig;
+use crate::util::clock;
 
 /// Decides whether to drop a request.
 type DropFilter = Box<dyn Fn(&[u8]) -> bool + Send>;
@@ -30,12 +32,56 @@ struct State {
     drop_filter: Option<DropFilter>,
     /// Added latency for entries sent to one node.
     slow: Option<(NodeId, Duration)>,
+    limited: Option<LimitedLink>,
+    /// A replica that receives no requests.
+    lost_group: Option<(NodeId, ShardId)>,
     append_counts: BTreeMap<NodeId, usize>,
     /// The rule version that all nodes support. `None` means the newest.
     version: Option<Version>,
 }
 
+/// The link to one node, on which the other lanes overtake the snapshot lane.
+#[derive(Clone, Debug)]
+pub struct LimitedLink {
+    to: NodeId,
+    mbit: u32,
+    round_trip: Duration,
+    /// When the other lanes and the snapshot lane will be empty.
+    free_at: [Instant; 2],
+    pub urgent_bytes: usize,
+    pub bulk_bytes: usize,
+    pub longest_queue: Duration,
+}
+
+impl LimitedLink {
+    /// Queues a request and returns its delay.
+    fn send(&mut self, lane: Lane, bytes: usize) -> Duration {
+        let (now, is_bulk) = (clock::monotonic(), lane == Lane::Snapshot);
+        *if is_bulk { &mut self.bulk_bytes } else { &mut self.urgent_bytes } += bytes;
+        let free_at = &mut self.free_at[usize::from(is_bulk)];
+        *free_at = now.max(*free_at) + Duration::from_micros(8 * bytes as u64) / self.mbit;
+        self.longest_queue = self.longest_queue.max(*free_at - now);
+        *free_at - now + self.round_trip
+    }
+}
+
 impl Net {
+    /// Limits the bandwidth of the requests to a node, and delays them.
+    pub fn limit(&self, to: NodeId, mbit: u32, round_trip: Duration) {
+        let free_at = [clock::monotonic(); 2];
+        self.0.lock().unwrap().limited =
+            Some(LimitedLink { to, mbit, round_trip, free_at, urgent_bytes: 0, bulk_bytes: 0, longest_queue: Duration::ZERO });
+    }
+
+    pub fn limited_link(&self) -> LimitedLink {
+        self.0.lock().unwrap().limited.clone().unwrap()
+    }
+
+    /// Drops the requests to one replica.
+    pub fn lose_group(&self, node: NodeId, group: ShardId) {
+        self.0.lock().unwrap().lost_group = Some((node, group));
+    }
+
     pub fn plug(&self, node: NodeId, service: Arc<dyn Serve>) {
         self.0.lock().unwrap().services.insert(node, service);
     }
@@ -97,8 +143,10 @@ impl Net {
         state.slow.filter(|(node, _)| *node == to).map(|(_, by)| by)
     }
 
-    fn drop_filter(&self, body: &[u8]) -> bool {
-        self.0.lock().unwrap().drop_filter.as_ref().is_some_and(|drop_filter| drop_filter(body))
+    fn drop_filter(&self, to: NodeId, body: &Bytes) -> bool {
+        let state = self.0.lock().unwrap();
+        wire::parse(body).is_ok_and(|(group, ..)| state.lost_group == Some((to, group)))
+            || state.drop_filter.as_ref().is_some_and(|drop_filter| drop_filter(body))
     }
 }
 
@@ -119,14 +167,18 @@ impl Peers for Port {
         Ok(())
     }
 
-    async fn ask(&self, to: NodeId, _lane: Lane, _service: Service, body: Bytes, timeout: Duration) -> Result<Bytes, PeerError> {
+    async fn ask(&self, to: NodeId, lane: Lane, _service: Service, body: Bytes, timeout: Duration) -> Result<Bytes, PeerError> {
         let service = self.net.way(self.me, to)?;
         if let Some(delay) = self.net.delay(to, &body) {
             tokio::time::sleep(delay).await;
         }
+        let queued = self.net.0.lock().unwrap().limited.as_mut().filter(|link| link.to == to).map(|link| link.send(lane, body.len()));
+        if let Some(delay) = queued {
+            tokio::time::timeout(timeout, tokio::time::sleep(delay)).await.map_err(|_| PeerError::NoAnswer)?;
+        }
         let (sender, receiver) = oneshot::channel();
         // Keep the channel open, so that a lost request times out like a lost response.
-        let kept = if self.net.drop_filter(&body) {
+        let kept = if self.net.drop_filter(to, &body) {
             Some(sender)
         } else {
             let send = move |body| {
