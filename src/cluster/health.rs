@@ -8,6 +8,7 @@ use super::meta::{MemberStatus, MetaState};
 use crate::interfaces::health::{ClusterHealth, HealthProblem, codes};
 use crate::interfaces::members::{NodeState, NodeView, ShardView};
 use crate::interfaces::peers::NodeId;
+use crate::ledger::model::ids::ShardId;
 
 /// A replica that lags by more entries would take noticeable time to catch up.
 const LAG_MAX: u64 = 1_000;
@@ -21,6 +22,8 @@ pub(super) struct Observed<'a> {
     pub shards: &'a [ShardView],
     /// The shards that have lacked an owner for longer than a handover takes.
     pub ownerless: Vec<u16>,
+    /// The shards in which a replica lacks entries that were applied seconds ago.
+    pub lagging: Vec<ShardId>,
     /// The members that are reachable and can write to their disks.
     pub working: BTreeSet<NodeId>,
     /// The problems that members report, each with the member's name.
@@ -56,7 +59,7 @@ impl Observed<'_> {
                 &mut no_leader
             } else if working_count < expected {
                 &mut too_few
-            } else if shard.lag.is_some_and(|lag| lag > LAG_MAX) {
+            } else if self.lagging.contains(&shard.shard) || shard.lag.is_some_and(|lag| lag > LAG_MAX) {
                 &mut behind
             } else {
                 continue;
@@ -119,7 +122,6 @@ mod tests {
     use super::*;
     use crate::cluster::testing::meta_of;
     use crate::interfaces::health::HealthState::{self, Degraded, Healthy, Unavailable};
-    use crate::ledger::model::ids::ShardId;
 
     /// Returns the verdict on one shard. All members vote in it and in the metadata group, and the first `working` work.
     fn verdict(members: u64, working: u64, change: impl FnOnce(&mut MetaState, &mut ShardView)) -> (HealthState, String) {
@@ -130,7 +132,9 @@ mod tests {
             ShardView { shard: ShardId(0), leader, term: 1, voters, learners: Vec::new(), applied_index: 0, users: 0, lag: None };
         change(&mut state, &mut shard);
         let (ownerless, working) = (shard.leader.is_none().then_some(0).into_iter().collect(), (1..=working).map(NodeId).collect());
-        let health = Observed { state: &state, nodes: &[], shards: &[shard], ownerless, working, reported: Vec::new() }.verdict();
+        let health =
+            Observed { state: &state, nodes: &[], shards: &[shard], ownerless, lagging: Vec::new(), working, reported: Vec::new() }
+                .verdict();
         (health.state, health.problems.iter().map(|problem| problem.code.as_str()).collect::<Vec<_>>().join(" "))
     }
 

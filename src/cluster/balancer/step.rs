@@ -8,8 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::ops::{GroupMembers, Step};
 use super::zones::Zones;
-use crate::cluster::directory::catch_up::CAUGHT_UP_LAG;
 use crate::interfaces::peers::NodeId;
+
+/// The largest lag, in entries, at which a promotion or transfer is tried. The leader also checks their size.
+const CAUGHT_UP_LAG: u64 = 128;
 
 /// The desired membership of a group.
 #[derive(Clone, Debug, Default)]

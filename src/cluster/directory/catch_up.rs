@@ -1,7 +1,7 @@
 //! Decides when a local replica has caught up, based on the lag that the shard's owner reports.
 
-/// A replica that is at most this many entries behind counts as caught up. The rest arrives within a round trip.
-pub(crate) const CAUGHT_UP_LAG: u64 = 128;
+/// The lag that the entries in flight explain. Any larger lag may be a backlog, because an entry can hold 64 KiB.
+pub(super) const IN_FLIGHT_LAG: u64 = 4;
 
 /// The progress of a replica since this node started.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -16,16 +16,16 @@ pub(crate) enum CatchUp {
 }
 
 impl CatchUp {
-    /// Advances the state with the owner's latest report. Catch-up ends when the lag is small. So that an overloaded
-    /// replica does not wait forever, it also ends when the replica has reached `target_index` without reducing its
-    /// lag.
+    /// Advances the state with the owner's latest report. Catch-up ends when the replica has reached `target_index` and
+    /// lacks only the entries in flight. So that a distant or overloaded replica does not wait forever, it also ends if
+    /// the lag has not shrunk by then.
     #[must_use]
     pub(crate) fn advance(self, applied_index: u64, lag: u64) -> CatchUp {
         match self {
             CatchUp::Done => CatchUp::Done,
-            _ if lag <= CAUGHT_UP_LAG => CatchUp::Done,
+            _ if lag == 0 => CatchUp::Done,
             CatchUp::InProgress { target_index, .. } if applied_index.saturating_sub(lag) < target_index => self,
-            CatchUp::InProgress { initial_lag, .. } if lag >= initial_lag => CatchUp::Done,
+            CatchUp::InProgress { initial_lag, .. } if lag <= IN_FLIGHT_LAG || lag >= initial_lag => CatchUp::Done,
             CatchUp::AwaitingReport | CatchUp::InProgress { .. } => CatchUp::InProgress { target_index: applied_index, initial_lag: lag },
         }
     }
@@ -53,7 +53,7 @@ mod tests {
     #[test]
     fn fast_replica_catches_up_with_small_lag() {
         for load in [0, 100, 900] {
-            assert!(lag_at_the_end(load) <= CAUGHT_UP_LAG, "{load}");
+            assert!(lag_at_the_end(load) <= IN_FLIGHT_LAG, "{load}");
         }
     }
 

@@ -8,7 +8,8 @@ pub(super) mod names;
 pub(super) mod view;
 pub mod heartbeat;
 pub mod problems;
-pub(super) mod catch_up;
+mod catch_up;
+mod lag_watch;
 pub(super) mod transit;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,6 +22,7 @@ use tokio::sync::watch;
 
 use self::catch_up::CatchUp;
 use self::heartbeat::{Echo, Heartbeat, NodeReport, Owned};
+use self::lag_watch::LagWatch;
 use self::lease::{Claim, OwnerTerms, ProvenAt};
 use self::names::EdgeNames;
 use self::problems::Reported;
@@ -87,6 +89,15 @@ pub(super) struct PeerReports {
     names: EdgeNames,
     /// The nodes that each peer last reported links to.
     links_of: BTreeMap<NodeId, BTreeSet<NodeId>>,
+    lag_watches: BTreeMap<ShardId, LagWatch>,
+}
+
+impl PeerReports {
+    fn observe_lags(&mut self, owned: &BTreeMap<ShardId, Owned>, now_ms: u64) {
+        for (shard, report) in owned {
+            self.lag_watches.entry(*shard).or_insert_with(|| LagWatch::new(report, now_ms)).observe(report, now_ms);
+        }
+    }
 }
 
 /// The latest heartbeat from a peer.
@@ -106,7 +117,14 @@ impl Directory {
         let own = NodeReport { run, http: parts.http.clone(), cluster: parts.cluster.clone(), ..NodeReport::default() };
         let owners = vec![None; usize::from(shard_count)];
         let owned_at_ms = (0..shard_count).map(|_| AtomicU64::new(0)).collect();
-        let reports = PeerReports { nodes: BTreeMap::new(), own, owners, names: EdgeNames::default(), links_of: BTreeMap::new() };
+        let reports = PeerReports {
+            nodes: BTreeMap::new(),
+            own,
+            owners,
+            names: EdgeNames::default(),
+            links_of: BTreeMap::new(),
+            lag_watches: BTreeMap::new(),
+        };
         Directory {
             known: ArcSwap::from_pointee(OwnerTable { terms: OwnerTerms::new(shard_count, lease_ms), links: BTreeMap::new() }),
             reports: Mutex::new(reports),
@@ -248,6 +266,7 @@ impl Directory {
         self.update_terms(me, &reports.own.owned, &owned, |owned| {
             Some(Claim { node: me, term: owned.term, link: 0, proven: ProvenAt::new(now_ms, owned.quorum_age_ms) })
         });
+        reports.observe_lags(&owned, now_ms);
         reports.own.owned = owned;
         reports.own.connection_count = connection_count;
         self.refresh(&mut reports, now_ms);
@@ -281,6 +300,7 @@ impl Directory {
         if let Some(name) = self.name_of(from) {
             reports.names.record(about.run, &name);
         }
+        reports.observe_lags(&about.owned, now_ms);
         reports.nodes.insert(from, PeerHeartbeat { sent_at_ms, about, transit });
         self.refresh(&mut reports, now_ms);
     }

@@ -205,7 +205,9 @@ fn returning_node_is_ready_after_catching_up() {
     receive(&back, 1, BTreeMap::from([(NodeId(1), 70_000)]));
     assert_eq!((back.own().state, back.catching_up().done), (NodeState::Joining, u32::from(SHARDS) - 1));
     assert_eq!(back.not_ready_reasons(), ["1 of the node's replicas have not caught up yet"]);
-    receive(&back, 2, BTreeMap::from([(NodeId(1), 100)]));
+    receive(&back, 2, BTreeMap::from([(NodeId(1), 10)]));
+    assert_eq!(back.own().state, NodeState::Joining, "few entries can be a large backlog");
+    receive(&back, 2, BTreeMap::from([(NodeId(1), 0)]));
     assert_eq!((back.own().state, back.not_ready_reasons()), (NodeState::Ready, Vec::new()));
     receive(&back, 3, BTreeMap::from([(NodeId(1), 70_000)]));
     assert_eq!(back.own().state, NodeState::Ready, "later lag does not affect readiness");

@@ -123,6 +123,11 @@ impl Directory {
         (0..self.parts.shard_count).filter(|shard| self.is_ownerless(ShardId(*shard))).collect()
     }
 
+    /// Returns the shards in which a replica lacks entries that were applied seconds ago.
+    pub(crate) fn lagging(&self) -> Vec<ShardId> {
+        self.reports().lag_watches.iter().filter(|(_, watch)| watch.is_behind).map(|(shard, _)| *shard).collect()
+    }
+
     fn reasons_with(&self, ownerless: &[u16]) -> Vec<String> {
         let standing = self.own_standing();
         let joined = match standing {

@@ -145,3 +145,17 @@ async fn node_without_most_owners_is_cut_off() {
     let _ = status.directory.record_own_report(one, 0, clock::monotonic_ms());
     assert_eq!(status.cut_off().len(), usize::from(SHARDS) - 1);
 }
+
+#[tokio::test]
+async fn lasting_lag_of_few_entries_is_a_problem() {
+    let status = status_of(1, &meta_of(3));
+    status.directory.link_up(NodeId(2), 1);
+    status.directory.link_up(NodeId(3), 1);
+    let start_ms = clock::monotonic_ms();
+    for (after_ms, lag, expected) in [(0, 20, false), (3_000, 10, true), (4_000, 0, false)] {
+        let shards = BTreeMap::from([(ShardId(0), owned(4, &[1, 2, 3], &[(2, 0), (3, lag)]))]);
+        status.directory.record_own_report(shards, 0, start_ms + after_ms);
+        let problems = status.view().health.problems;
+        assert_eq!(problems.iter().any(|problem| problem.code == "replicas_behind"), expected, "{problems:?}");
+    }
+}
