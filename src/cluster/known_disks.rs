@@ -25,7 +25,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Notify;
-use tracing::debug;
+use tracing::{debug, error};
 
 use super::directory::Directory;
 use super::format;
@@ -36,6 +36,9 @@ use crate::ledger::model::ids::EdgeId;
 
 /// How often a changed sync count is sent to peers.
 const REPORT_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The record of a disk that has lost acknowledged entries. No run starts after this count, so all are rejected.
+const ROLLED_BACK: DiskState = DiskState { run: EdgeId(0), began_at: 0, sync_count: u64::MAX };
 
 /// The sync count of a node's disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -198,6 +201,14 @@ impl KnownDisks {
         peers.recorded_runs.extend((history == HistorySupport::Recorded).then_some((node, reported.run)));
         drop(peers);
         self.record(node, reported);
+    }
+
+    /// Makes [`KnownDisks::check`] reject every run of a member, including the current one.
+    #[doc(hidden)]
+    pub fn mark_rolled_back(&self, node: NodeId) {
+        if self.peers().disks.insert(node, ROLLED_BACK) != Some(ROLLED_BACK) {
+            error!(%node, "a member has lost log entries that it acknowledged; hint: set its data aside and let it join again");
+        }
     }
 
     /// Signals that a second run of a member was rejected.

@@ -113,6 +113,9 @@ pub trait Peers: Send + Sync {
         true
     }
 
+    /// Closes the link to a node that has lost acknowledged writes, and rejects that node from now on.
+    fn reject_rolled_back(&self, _node: NodeId) {}
+
     /// Sends a one-way message. Messages on one lane arrive in order unless the link breaks.
     ///
     /// # Errors

@@ -30,6 +30,10 @@ impl Peers for GatedPeers {
         self.0.may_reach(node)
     }
 
+    fn reject_rolled_back(&self, node: NodeId) {
+        self.0.reject_rolled_back(node);
+    }
+
     fn tell(&self, to: NodeId, lane: Lane, service: Service, body: Bytes) -> Result<(), PeerError> {
         if self.0.is_heard() { self.0.tell(to, lane, service, body) } else { Err(PeerError::NotSent) }
     }

@@ -149,6 +149,14 @@ impl Peers for Links {
         self.shared.link_to(node).is_some()
     }
 
+    /// The node gets the reason in its next handshake.
+    fn reject_rolled_back(&self, node: NodeId) {
+        self.shared.config.disks.mark_rolled_back(node);
+        if let Some(link) = self.shared.link_to(node) {
+            link.close(Some(LinkRejection::DiskWentBack));
+        }
+    }
+
     /// A full lane returns [`PeerError::NotSent`] while the link stays up. The caller must handle the gap, by resending
     /// or by abandoning the affected work, such as a session's attach attempt.
     fn tell(&self, to: NodeId, lane: Lane, service: Service, body: Bytes) -> Result<(), PeerError> {

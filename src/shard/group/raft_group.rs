@@ -179,11 +179,13 @@ impl RaftGroup {
             heartbeat: Duration::from_millis(common.config.tuning.heartbeat_ms),
             sending: sending.clone(),
             unsynced: Arc::default(),
+            metrics: Arc::default(),
             transferred_term: Arc::default(),
             version_mismatch_log: common.version_mismatch_log.clone(),
         };
         let raft = Raft::build(common.me.0, common.raft.clone(), network.clone(), log, machine).await;
         let raft = raft.map_err(|error| failed(error.to_string()))?;
+        network.metrics.get_or_init(|| raft.metrics());
         let guard = Arc::new(guard);
         // A wiped replica must not lead until it has applied the change that added it again.
         raft.runtime_config().elect(guard.left_at().is_none());

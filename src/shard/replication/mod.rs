@@ -7,13 +7,14 @@
 //! - Snapshots: `snapshot_sender` and `snapshot_receiver` transfer one in chunks, and `in_transit` tracks transfers so
 //!   that the log is not purged too early.
 //! - Progress: [`members`] reports it, and `unsynced` detects a member with a stalled disk. `rejoin_guard` keeps a
-//!   wiped replica safe if it rejoins.
+//!   wiped replica safe if it rejoins. `lost_entries` detects a member whose disk was rolled back.
 
 pub(super) mod network;
 pub(super) mod wire;
 pub(super) mod postpone;
 pub mod members;
 pub(super) mod unsynced;
+pub(super) mod lost_entries;
 pub(super) mod rejoin_guard;
 pub(super) mod endpoint;
 pub(super) mod snapshot_sender;

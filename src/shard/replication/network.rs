@@ -19,6 +19,7 @@ use tracing::warn;
 
 use super::backlog::Backlog;
 use super::in_transit::Sending;
+use super::lost_entries::{GroupMetrics, LossDetector};
 use super::postpone::postponed;
 use super::snapshot_sender::SnapshotSender;
 use super::unsynced::UnsyncedAppends;
@@ -56,6 +57,7 @@ pub struct Network {
     /// Shared with the group's maintenance task.
     pub sending: Sending,
     pub unsynced: Arc<UnsyncedAppends>,
+    pub metrics: GroupMetrics,
     /// The last term in which this node began to transfer its leadership.
     pub transferred_term: Arc<AtomicU64>,
     pub version_mismatch_log: Arc<LogThrottle>,
@@ -66,6 +68,7 @@ pub struct Client {
     network: Network,
     target: NodeId,
     backlog: Backlog,
+    losses: LossDetector,
 }
 
 /// A failed request to another replica.
@@ -89,7 +92,13 @@ impl RaftNetworkFactory<TypeConfig> for Network {
     type Network = Client;
 
     async fn new_client(&mut self, target: u64, _node: &Node) -> Client {
-        Client { network: self.clone(), target: NodeId(target), backlog: Backlog::default() }
+        let losses = LossDetector::Appends { acknowledged: None };
+        Client { network: self.clone(), target: NodeId(target), backlog: Backlog::default(), losses }
+    }
+
+    async fn new_heartbeat_client(&mut self, target: u64, node: &Node) -> Client {
+        let losses = LossDetector::Heartbeats { metrics: self.metrics.clone(), first_conflict: None };
+        Client { losses, ..self.new_client(target, node).await }
     }
 }
 
@@ -179,7 +188,9 @@ impl RaftNetworkV2<TypeConfig> for Client {
         } else {
             self.send_entries(&mut rpc).await?
         };
-        Ok(response.into_result(&rpc).map_err(AskError::from)?)
+        let result = response.into_result(&rpc).map_err(AskError::from)?;
+        self.losses.check(&*self.network.peers, self.target, rpc.vote, &result)?;
+        Ok(result)
     }
 
     fn stream_append<'s, S>(&'s mut self, input: S, option: RPCOption) -> BoxFuture<'s, Result<AppendResponses<'s>, RPCError<TypeConfig>>>

@@ -28,6 +28,7 @@ mod failover;
 mod transfers;
 mod leaving;
 mod wiped_votes;
+mod lost_entries;
 mod races;
 mod formats;
 mod meta;

@@ -36,6 +36,7 @@ struct State {
     /// A replica that receives no requests.
     lost_group: Option<(NodeId, ShardId)>,
     append_counts: BTreeMap<NodeId, usize>,
+    rolled_back: BTreeSet<NodeId>,
     /// The rule version that all nodes support. `None` means the newest.
     version: Option<Version>,
 }
@@ -121,6 +122,11 @@ impl Net {
         self.0.lock().unwrap().version = Some(version);
     }
 
+    /// Returns the nodes that a leader has reported as rolled back.
+    pub fn rolled_back(&self) -> Vec<NodeId> {
+        self.0.lock().unwrap().rolled_back.iter().copied().collect()
+    }
+
     fn way(&self, from: NodeId, to: NodeId) -> Result<Arc<dyn Serve>, PeerError> {
         let state = self.0.lock().unwrap();
         if state.cut_off.contains(&from) || state.cut_off.contains(&to) || state.send_only == Some(to) {
@@ -160,6 +166,10 @@ pub struct Port {
 impl Peers for Port {
     fn version(&self) -> Version {
         self.net.0.lock().unwrap().version.unwrap_or(Version::NEWEST)
+    }
+
+    fn reject_rolled_back(&self, node: NodeId) {
+        self.net.0.lock().unwrap().rolled_back.insert(node);
     }
 
     fn tell(&self, to: NodeId, _lane: Lane, _service: Service, body: Bytes) -> Result<(), PeerError> {

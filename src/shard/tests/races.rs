@@ -55,6 +55,7 @@ impl Leader {
             heartbeat: TIMEOUT,
             sending: Default::default(),
             unsynced: Arc::default(),
+            metrics: Arc::default(),
             transferred_term: Arc::default(),
             version_mismatch_log: Arc::default(),
         };

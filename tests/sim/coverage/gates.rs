@@ -162,8 +162,11 @@ pub fn missed(counts: &Counts) -> Vec<String> {
 /// Returns a violation for each counter that must be zero but is not.
 #[must_use]
 pub fn violations(counts: &Counts) -> Vec<String> {
-    let forbidden =
-        [("redelivery_after_ack", "a node offered a delivery after confirming it as settled"), (PANICS, "a thread or task panicked")];
+    let mut forbidden =
+        vec![("redelivery_after_ack", "a node offered a delivery after confirming it as settled"), (PANICS, "a thread or task panicked")];
+    if !counts.contains_key("rolled_back") && !counts.contains_key(Kind::Twin.counter()) {
+        forbidden.push(("lost_entries_reported", "a leader rejected a healthy node for lost entries"));
+    }
     let has_happened = |(name, _): &(&str, &str)| counts.get(*name).is_some_and(|count| *count > 0);
     forbidden.into_iter().filter(has_happened).map(|(_, text)| text.to_owned()).collect()
 }

@@ -22,6 +22,7 @@ use tokio::sync::watch;
 use faults::NetFaults;
 use slow_attaches::SlowAttaches;
 
+use crate::coverage;
 use crate::determinism::time::now_us;
 use crate::network::message::{Address, CLIENT_HOST, Message, MessageQueue, PeerMessage, SocketId};
 use crate::plan::cluster::LinkPlan;
@@ -170,6 +171,15 @@ impl Net {
         peer.removed_nodes.insert(node);
         if let Some(other) = state.linked(me, node) {
             state.notify_removed(other);
+            state.break_link(pair_of(me, other));
+        }
+    }
+
+    pub fn reject_rolled_back(&self, me: Process, node: NodeId) {
+        coverage::count("lost_entries_reported");
+        let mut state = self.state();
+        state.peers[&me].disks.mark_rolled_back(node);
+        if let Some(other) = state.linked(me, node) {
             state.break_link(pair_of(me, other));
         }
     }

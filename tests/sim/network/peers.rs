@@ -99,6 +99,10 @@ impl SimPeers {
 
 #[async_trait]
 impl Peers for SimPeers {
+    fn reject_rolled_back(&self, node: NodeId) {
+        self.net.reject_rolled_back(self.me, node);
+    }
+
     fn tell(&self, to: NodeId, lane: Lane, service: Service, body: Bytes) -> Result<(), PeerError> {
         self.net.send((self.me, to), lane, PeerMessage::OneWay { service, body }).map(drop)
     }

@@ -112,6 +112,21 @@ async fn rolled_back_disk_is_rejected() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn linked_node_that_lost_entries_stops() {
+    for (lost, leader) in [(1, 2), (2, 1)] {
+        let lost_config = config(lost);
+        lost_config.disks.count_own(Arc::new(AtomicU64::new(40)));
+        let (lost_node, leader_node) = (Node::start(lost_config), Node::start(config(leader)));
+        lost_node.links.know(NodeId(leader), leader_node.address.to_string());
+        leader_node.links.know(NodeId(lost), lost_node.address.to_string());
+        leader_node.until_linked(lost).await;
+        leader_node.links.reject_rolled_back(NodeId(lost));
+        until("the rejection", || *lost_node.links.unheard().borrow() == Some(IdentityRejection::DiskWentBack)).await;
+        assert_eq!(*leader_node.links.unheard().borrow(), None);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn copy_that_overtook_its_original_is_rejected() {
     // Only the copy dials, or only the member does, each with the lower and with the higher ID.
     for (copied, member, does_copy_dial) in [(1, 2, true), (2, 1, true), (1, 2, false), (2, 1, false)] {
