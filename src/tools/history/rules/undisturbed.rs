@@ -5,6 +5,7 @@
 //!
 //! Slow links or disks on any node excuse late responses, because they may affect the owner. They do not excuse closing
 //! a connection after its welcome. A request waits for a merge, so it may time out if its user takes part in one.
+//! A client that exceeds the default message rate may get the retryable error `rate_limited`.
 
 use super::merged::FinalIds;
 use super::requests;
@@ -18,6 +19,10 @@ const GRACE_US: u64 = 3_000_000;
 
 /// The close code for a connection that was replaced by another from the same device.
 const REPLACED: u16 = 4409;
+
+/// The default `limits.messages_per_second` as an interval, and its burst. A history does not record these limits.
+const MESSAGE_INTERVAL_US: u64 = 20_000;
+const MESSAGE_BURST: u64 = 256;
 
 #[must_use]
 pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
@@ -78,12 +83,26 @@ fn errors(facts: &Facts<'_>, connection: &Connection<'_>, ids: &FinalIds<'_>) ->
         };
         // The ledger may no longer have a delivery from an earlier window.
         let is_forgotten = code == "unknown_delivery" && acks_of_other_windows(facts, connection);
-        if !is_allowed && !is_forgotten {
+        let is_limited = *retry && code == "rate_limited" && exceeds_message_rate(facts, connection, *t);
+        if !is_allowed && !is_forgotten && !is_limited {
             let text = format!("session {} of {} on {} received error {code}", connection.session, connection.user, connection.node);
             found.push(Violation::new("G8", *t, text).on(connection.session));
         }
     }
     found
+}
+
+/// Returns whether the client exceeded its limit within [`GRACE_US`] of `around_us`. The node can reach the limit a few
+/// messages before the history does, because latency varies and pings are not recorded.
+fn exceeds_message_rate(facts: &Facts<'_>, connection: &Connection<'_>, around_us: u64) -> bool {
+    // An ack without a reference is part of the hello.
+    let is_message =
+        |entry: &&Entry| matches!(entry.what, Event::Ack { reference: Some(_), .. } | Event::Request { .. } | Event::Visible { .. });
+    let mut refilled_at_us = 0;
+    connection.seen.iter().map(|position| &facts.entries[*position]).filter(is_message).any(|message| {
+        refilled_at_us = message.t.max(refilled_at_us).saturating_add(MESSAGE_INTERVAL_US);
+        refilled_at_us - message.t > MESSAGE_BURST * MESSAGE_INTERVAL_US && message.t.abs_diff(around_us) <= GRACE_US
+    })
 }
 
 fn acks_of_other_windows(facts: &Facts<'_>, connection: &Connection<'_>) -> bool {

@@ -43,3 +43,16 @@ fn fault_excuses_the_timeout_of_a_message_sent_during_it() {
         assert_eq!(send(cut("n1").fault("n1", Fault::Heal).wait(301)).wait(500).then(error(true)).broken(), ["G8"]);
     }
 }
+
+#[test]
+fn rate_limited_is_accepted_only_above_the_limit() {
+    // At twice the allowed rate, message 512 is the first to exceed the burst.
+    let send = |count| (0..count).fold(Sample::held(), |sample, _| sample.then(Event::Visible { session: 1, visible: true }));
+    let error = |code: &str, retry| Event::Error { session: 1, code: code.to_owned(), retry, reference: None };
+    assert_eq!(send(512).then(error("rate_limited", true)).broken(), NONE);
+
+    assert_eq!(send(511).then(error("rate_limited", true)).broken(), ["G8"]);
+    assert_eq!(send(512).wait(300).then(error("rate_limited", true)).broken(), ["G8"]);
+    assert_eq!(send(512).then(error("rate_limited", false)).broken(), ["G8"]);
+    assert_eq!(send(512).then(error("unavailable", true)).broken(), ["G8"]);
+}
