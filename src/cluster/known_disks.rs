@@ -1,17 +1,18 @@
 //! Detects members whose disk was rolled back or copied, by tracking each disk's sync count.
 //!
 //! A disk that returns with a lower count has lost votes and log entries that its node acknowledged, so the cluster
-//! must not rely on it. Nodes report their count in the link handshake and then as it grows. In the handshake, each
-//! node also learns what its peer last saw of it, and checks that against its [`RunHistory`]. This module reads no
-//! files.
+//! must not rely on it. Nodes report their count in the link handshake, ahead of each Raft message, and periodically.
+//! In the handshake, each node also learns what its peer last saw of it, and checks that against its [`RunHistory`].
+//! This module reads no files.
 //!
 //! The node checks itself because its history does not fit into a handshake. A node whose data lists no other member
 //! also stops when a member calls whose ID it never issued.
 //!
 //! The check has limits:
 //!
-//! - Peers receive the count every 100 ms and persist it every 5 s. A shorter rollback goes undetected: 100 ms while
-//!   peers run, or 5 s if all of them crashed.
+//! - Peers persist the count every 5 s. A shorter rollback goes undetected if all of them crashed.
+//! - Versions up to 0.6.0 report their count only every 100 ms. If such a node loses entries that it acknowledged since,
+//!   only the leader that counted them detects it (`shard/replication/lost_entries.rs`).
 //! - An up-to-date copy of an isolated node is accepted, and the original is rejected when it returns.
 //! - A copy and an original that reach disjoint peers go undetected until those peers reconnect.
 //! - Single nodes, and versions without the counter, are unprotected. Versions before 0.4.0 compare only counts.
@@ -31,10 +32,10 @@ use super::directory::Directory;
 use super::format;
 use super::run_history::RunHistory;
 use crate::interfaces::network::Network;
-use crate::interfaces::peers::{Lane, NodeId, PeerResponder, Serve, Service};
+use crate::interfaces::peers::{Lane, NodeId, PeerError, PeerResponder, Peers, Serve, Service};
 use crate::ledger::model::ids::EdgeId;
 
-/// How often a changed sync count is sent to peers.
+/// How often a changed sync count is sent to peers that get no Raft messages.
 const REPORT_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The record of a disk that has lost acknowledged entries. No run starts after this count, so all are rejected.
@@ -102,6 +103,8 @@ pub struct KnownDisks {
     history: OnceLock<RunHistory>,
     only_member: OnceLock<Box<dyn Fn() -> Option<OnlyMember> + Send + Sync>>,
     peers: Mutex<PeerDisks>,
+    /// The count that this node last sent on its current link to each member.
+    sent_counts: Mutex<BTreeMap<NodeId, u64>>,
     second_run: Notify,
 }
 
@@ -127,6 +130,7 @@ impl KnownDisks {
             history: OnceLock::new(),
             only_member: OnceLock::new(),
             peers: Mutex::new(peers),
+            sent_counts: Mutex::default(),
             second_run: Notify::new(),
         }
     }
@@ -195,6 +199,8 @@ impl KnownDisks {
 
     /// Records the state of a member after both sides have passed their checks.
     pub fn admit(&self, node: NodeId, reported: DiskState, history: HistorySupport) {
+        // The last report may have been lost with the previous link.
+        self.sent_counts().remove(&node);
         let mut peers = self.peers();
         let known_run = peers.disks.get(&node).map(|known| known.run);
         peers.recorded_runs.retain(|(other, run)| *other != node || Some(*run) == known_run);
@@ -241,6 +247,7 @@ impl KnownDisks {
 
     /// Drops the count of a removed node. Its ID is never reused.
     pub fn forget(&self, node: NodeId) {
+        self.sent_counts().remove(&node);
         let mut peers = self.peers();
         peers.disks.remove(&node);
         peers.recorded_runs.retain(|(other, _)| *other != node);
@@ -260,23 +267,32 @@ impl KnownDisks {
 
     /// Sends this node's count to its peers until dropped.
     pub async fn announce(self: Arc<Self>, directory: Arc<Directory>, peers: Arc<dyn Network>) {
-        let mut last_sent = DiskState { run: self.run, began_at: 0, sync_count: 0 };
         loop {
             tokio::time::sleep(REPORT_INTERVAL).await;
-            let own = self.own();
-            if !peers.is_heard() || own == last_sent {
+            if !peers.is_heard() {
                 continue;
             }
-            let body = format::encode(&own);
-            let mut is_sent_to_all = true;
             for (node, _) in directory.echoes() {
-                // A peer whose link is down gets the count in the next handshake.
-                is_sent_to_all &= peers.tell(node, Lane::Raft, Service::Disk, body.clone()).is_ok();
-            }
-            if is_sent_to_all {
-                last_sent = own;
+                // The next round repeats a report that was not sent.
+                self.report_to(node, peers.as_ref()).ok();
             }
         }
+    }
+
+    /// Sends this node's count to a member on the highest lane, unless its link already has that count.
+    pub(crate) fn report_to(&self, node: NodeId, peers: &dyn Peers) -> Result<(), PeerError> {
+        // Hold the lock until the report is queued, so that no other caller's message gets ahead of it.
+        let mut sent_counts = self.sent_counts();
+        let own = self.own();
+        if own.sync_count > sent_counts.get(&node).copied().unwrap_or(0) {
+            peers.tell(node, Lane::Raft, Service::Disk, format::encode(&own))?;
+            sent_counts.insert(node, own.sync_count);
+        }
+        Ok(())
+    }
+
+    fn sent_counts(&self) -> MutexGuard<'_, BTreeMap<NodeId, u64>> {
+        self.sent_counts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn peers(&self) -> MutexGuard<'_, PeerDisks> {

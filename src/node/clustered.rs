@@ -13,7 +13,7 @@ use super::adapters::{GroupLog, LinkNotifier, LocalReplicas, LocalReporter};
 use super::disk_states::DiskStateFiles;
 use super::member_addresses::LinkRoster;
 use super::node_metrics::LocalMetricsReader;
-use super::raft_gate::GatedService;
+use super::raft_gate::{GatedPeers, GatedService};
 use super::{NodeError, wiring};
 use crate::backup::{BackupProblem, Exports, Fetcher, Schedule};
 use crate::cluster::balancer::Balancer;
@@ -104,7 +104,8 @@ impl Clustered {
         let router = Arc::new(router(config, components));
         let replicas = Arc::new(LocalReplicas { shards: Arc::clone(shards), directory: Arc::clone(directory) });
         let heartbeats = heartbeats(components);
-        links.serve(Service::Raft, Arc::new(GatedService { network: links.clone(), service: shards.raft_service() }));
+        let peers = GatedPeers { network: links.clone(), disks: components.disks.clone() };
+        links.serve(Service::Raft, Arc::new(GatedService { peers, service: shards.raft_service() }));
         links.serve(Service::Shard, Arc::new(ServeSteps::new(replicas.clone(), runtime.clone())));
         links.serve(Service::Session, Arc::new(sessions(components)));
         links.serve(Service::Call, Arc::new(ServeCalls::new(Arc::clone(&components.users), shards.clone(), runtime.clone())));

@@ -368,7 +368,8 @@ async fn start_components(
     let meta = Arc::new(Meta::default());
     let directory = Arc::new(Directory::new(wiring::directory(joining_node, identity, Arc::clone(&meta))));
     let effects = Arc::new(effect_relay::EffectRelay::default());
-    let ports = ShardPorts { peers: Arc::new(GatedPeers(links.clone())), effects: effects.clone(), meta };
+    let peers = Arc::new(GatedPeers { network: links.clone(), disks: disks.clone() });
+    let ports = ShardPorts { peers, effects: effects.clone(), meta };
     let mut shards_config = wiring::shards_config(config);
     tune(&mut shards_config.tuning);
     let shards = Shards::start(shards_config, home, ports, runtime.clone()).await?;

@@ -6,7 +6,7 @@ use std::collections::BinaryHeap;
 
 use bytes::Bytes;
 use engage::interfaces::network::{IdentityRejection, LinkUp};
-use engage::interfaces::peers::{NodeId, Service};
+use engage::interfaces::peers::{Lane, NodeId, Service};
 use engage::services::webhooks::{Outgoing, Received};
 
 use crate::determinism::trace;
@@ -100,7 +100,7 @@ pub enum Message {
 /// The payload of a message between nodes.
 pub enum PeerMessage {
     OneWay { service: Service, body: Bytes },
-    Request { service: Service, id: u64, body: Bytes },
+    Request { service: Service, lane: Lane, id: u64, body: Bytes },
     Response { id: u64, body: Bytes },
 }
 

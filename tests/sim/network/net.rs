@@ -213,11 +213,11 @@ impl Net {
         self.state().send((me, to), lane, payload)
     }
 
-    /// Sends a response over the link that carried the request. The response is lost if that link has broken.
-    pub fn respond(&self, (me, to): (Process, NodeId), link: u64, payload: PeerMessage) {
+    /// Sends a response over the link and lane that carried the request. The response is lost if that link has broken.
+    pub fn respond(&self, (me, to): (Process, NodeId), link: u64, lane: Lane, payload: PeerMessage) {
         let mut state = self.state();
         if state.is_link_current((me, to), link) {
-            let _ = state.send((me, to), Lane::Session, payload);
+            let _ = state.send((me, to), lane, payload);
         }
     }
 
@@ -366,7 +366,7 @@ impl State {
         Ok(number)
     }
 
-    /// Schedules a message's arrival, after all earlier messages on its lane.
+    /// Schedules a message's arrival, after all earlier messages on its lane and on higher ones.
     fn schedule(&mut self, (me, to): (Process, Process), lane: Lane, message: Message) {
         if self.slow_attaches.delays(me, &message) {
             return self.slow_attaches.delayed.push(((me, to), message));
@@ -374,9 +374,9 @@ impl State {
         let Some(address) = self.peers.get(&to).map(|peer| peer.address) else { return };
         let delay_us = self.delay_us(me.1, to.1);
         let Some(link) = self.links.get_mut(&pair_of(me, to)) else { return };
-        let last_us = &mut link.directions[usize::from(me > to)].last_due_us[lane as usize];
-        *last_us = (now_us() + delay_us).max(*last_us + 1);
-        let due_us = *last_us;
+        let last_us = &mut link.directions[usize::from(me > to)].last_due_us;
+        let due_us = last_us[..=lane as usize].iter().fold(now_us() + delay_us, |due_us, last_us| due_us.max(last_us + 1));
+        last_us[lane as usize] = due_us;
         self.queue.send(address, due_us, message);
     }
 

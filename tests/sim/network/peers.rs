@@ -75,9 +75,9 @@ impl SimPeers {
                     service.told(from, body);
                 }
             }
-            PeerMessage::Request { service, id, body } => {
+            PeerMessage::Request { service, lane, id, body } => {
                 let (net, me) = (self.net.clone(), self.me);
-                let responder = PeerResponder::new(move |body| net.respond((me, from), link, PeerMessage::Response { id, body }));
+                let responder = PeerResponder::new(move |body| net.respond((me, from), link, lane, PeerMessage::Response { id, body }));
                 if let Some(service) = self.service(service) {
                     service.asked(from, body, responder);
                 }
@@ -116,7 +116,7 @@ impl Peers for SimPeers {
             inner.pending.insert(id, (to, sender));
             id
         };
-        let sent = self.net.send((self.me, to), lane, PeerMessage::Request { service, id, body });
+        let sent = self.net.send((self.me, to), lane, PeerMessage::Request { service, lane, id, body });
         let result = match sent {
             Ok(_) => match tokio::time::timeout(timeout, receiver).await {
                 Ok(Ok(body)) => Ok(body),
