@@ -107,15 +107,17 @@ fn check_dialer(
         return Ok(None);
     }
     if hello.from.cluster_id != shared.config.cluster_id {
-        shared.handle_foreign_member(&hello.from);
+        shared.admission(|admission| admission.handle_foreign_member(&shared.config.disks, hello.from.name, hello.from.extension.address));
         return Err(LinkRejection::WrongCluster.into());
     }
     // Check this first. A rolled-back node must not accuse or admit a peer on the basis of its own records.
     if hello.to == shared.config.me {
-        shared.call_back_if_contradicted(&hello.from)?;
-        shared.check_own_disk(&hello.from)?;
+        shared.check_caller(&hello.from)?;
     }
-    let result = shared.members().check_hello(hello);
+    let mut members = shared.members();
+    // The caller may have joined while this node was offline.
+    let result = members.check_hello(hello).inspect(|()| shared.admission(|admission| admission.add_member(hello.from.node)));
+    drop(members);
     let (node, name) = (hello.from.node, hello.from.name);
     match result {
         Err(why @ LinkRejection::WrongUuid) if shared.rejections.should_log(node, why) => error!(%node, name, "two nodes use the same id"),

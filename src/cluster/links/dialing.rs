@@ -110,18 +110,11 @@ impl Dialer {
                 Some(link) => Ok(Some(link)),
                 None => self.unless_linked(self.attempt()).await.unwrap_or_else(|link| Ok(Some(link))),
             };
-            let accepts_another_process = matches!(
-                &link,
-                Err((
-                    _,
-                    DialError::Handshake(HandshakeError::RejectedBy { rejection: LinkRejection::RunsElsewhere, proof: Proven::Yes, .. })
-                ))
-            );
-            if accepts_another_process {
-                self.shared.record_conflict(self.node);
-            } else {
-                self.shared.record_accepted(self.node);
-            }
+            let rejection = match &link {
+                Err((_, DialError::Handshake(HandshakeError::RejectedBy { rejection, proof: Proven::Yes, .. }))) => Some(*rejection),
+                _ => None,
+            };
+            self.shared.admission(|admission| admission.record_attempt(self.node, rejection));
             if matches!(&link, Err((_, error)) if error.is_connection_refused()) {
                 self.shared.notify_process_ended(self.node);
             }
@@ -200,8 +193,10 @@ impl Dialer {
                 return Err(LinkRejection::WrongNode);
             }
             self.shared.members().verify_uuid(identity.node, identity.uuid)?;
-            self.shared.check_own_disk(identity)?;
-            self.shared.check_run(identity, version).map_err(|rejected| rejected.rejection)
+            self.shared
+                .check_own_disk(identity)
+                .and_then(|()| self.shared.check_run(identity, version))
+                .map_err(|rejected| rejected.rejection)
         });
         let peer = handshake_result.await.inspect_err(|error| match error {
             HandshakeError::Rejected(rejection) => self.shared.rejections.record(peer_address, *rejection),

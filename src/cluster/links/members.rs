@@ -26,8 +26,6 @@ pub struct PeerMember {
     seen_at: Option<String>,
     /// The data directory UUID from the first authenticated handshake with this ID.
     uuid: Option<String>,
-    /// Whether the node accepted this process or was unreachable. False if it accepts another process instead.
-    pub has_accepted: bool,
     /// The node's name on its most recent link.
     pub name: Option<String>,
     /// The protocol version of its most recent link.
@@ -108,17 +106,9 @@ impl Members {
         }
     }
 
-    /// Resets `has_accepted` for all members and wakes their dialers.
-    pub fn reset_acceptance(&mut self) {
-        for member in self.by_id.values_mut() {
-            member.has_accepted = false;
-            member.wake.notify_one();
-        }
-    }
-
-    /// Whether every member has accepted this process or was unreachable.
-    pub fn have_all_accepted(&self) -> bool {
-        self.by_id.values().all(|member| member.address.is_none() || member.has_accepted)
+    /// Makes all dialers retry immediately.
+    pub fn wake_dialers(&self) {
+        self.by_id.values().for_each(|member| member.wake.notify_one());
     }
 
     /// Returns the newest version that all members are known to support.

@@ -3,6 +3,7 @@
 //!
 //! Start at [`Links`]. `handshake` authenticates a connection, `link` runs it, and `lanes` schedules its writes. A
 //! *joiner* is a node that knows the secret but connects without being a member, to discover nodes or to join.
+//! `admission` has the rules that reject copied and rolled-back nodes.
 //!
 //! # Guarantees
 //!
@@ -12,6 +13,8 @@
 //! - The handshake authenticates the peer. Confidentiality and integrity of later traffic require TLS.
 
 mod accepting;
+#[doc(hidden)]
+pub mod admission;
 mod pending_requests;
 mod config;
 mod dialing;
@@ -67,6 +70,8 @@ pub use unformed::Unformed;
 use crate::interfaces::network::{IdentityRejection, LinkUp, LinkWatch, Network};
 use crate::interfaces::peers::{Lane, NodeId, PeerError, Peers, Serve, Service};
 use crate::ledger::model::version::Version;
+use crate::util::clock;
+use admission::Admission;
 use dialing::Dialer;
 use shared::LinkState;
 
@@ -119,12 +124,12 @@ impl Links {
     /// earlier run, which soon times out.
     #[must_use]
     pub fn is_doubted(&self) -> bool {
-        self.shared.is_doubted()
+        self.shared.admission(|admission| admission.is_doubted(clock::monotonic_ms()))
     }
 
     /// Sets the cluster's rule version. New links to members that do not support it are rejected.
     pub fn require(&self, version: Version) {
-        self.shared.require(version.0);
+        self.shared.admission(|admission| admission.require(version.0));
     }
 
     /// Returns how many peers this node has rejected for a reason.
@@ -202,6 +207,7 @@ impl Network for Links {
             return;
         }
         member.address = Some(address);
+        shared.admission(|admission| admission.add_member(node));
         let dialer = Dialer { shared: Arc::clone(shared), node, wake: Arc::clone(&member.wake) };
         let handle = shared.runtime.spawn(dialer.run()).abort_handle();
         if let Some(before) = member.dialer.replace(handle) {
@@ -222,6 +228,7 @@ impl Network for Links {
             members.raise_highest_known(node);
             let member = members.entry(node);
             member.address = None;
+            self.shared.admission(|admission| admission.remove_member(node));
             member.dialer.take()
         };
         if let Some(dialer) = dialer {
@@ -238,7 +245,7 @@ impl Network for Links {
     }
 
     fn is_heard(&self) -> bool {
-        self.shared.is_accepted() && !self.shared.is_rejected()
+        self.shared.admission(Admission::is_admitted)
     }
 
     fn unheard(&self) -> watch::Receiver<Option<IdentityRejection>> {

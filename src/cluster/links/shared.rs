@@ -1,17 +1,16 @@
 //! State shared by all link tasks: members, established links and watchers. No lock is held across an await or a
-//! callback.
+//! call to a watcher.
 
 use arc_swap::ArcSwap;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicBool, AtomicU16, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, watch};
 use tracing::{error, warn};
 
 use super::super::known_disks::DiskState;
+use super::admission::{Admission, Candidate, Denial};
 use super::config::LinkConfig;
 use super::dispatch::Services;
 use super::handshake::{Me, Peer, RejectedDialer, RejectingPeer};
@@ -23,7 +22,6 @@ use super::rejection::{LinkRejection, RejectionLog};
 use super::socket::Duplex;
 use crate::interfaces::network::{IdentityRejection, LinkUp, LinkWatch};
 use crate::interfaces::peers::NodeId;
-use crate::ledger::model::ids::EdgeId;
 use crate::util::clock;
 
 type LinkTable = BTreeMap<NodeId, Arc<Link>>;
@@ -43,23 +41,9 @@ pub struct LinkState {
     watchers: Mutex<Vec<Arc<dyn LinkWatch>>>,
     changes: watch::Sender<u64>,
     removed: watch::Sender<bool>,
-    /// The oldest protocol version that a member may use.
-    least_version: AtomicU16,
-    /// Whether every member has accepted this process, or was unreachable, since it was last without any link.
-    is_accepted: AtomicBool,
-    /// Set while members accept another process with this node's identity.
-    conflict: Mutex<Option<IdentityConflict>>,
+    /// Lock this after `members`.
+    admission: Mutex<Admission>,
     identity_rejection: watch::Sender<Option<IdentityRejection>>,
-}
-
-/// Recent reports that members accept another process with this node's identity.
-#[derive(Debug)]
-struct IdentityConflict {
-    /// The first and last report of an uninterrupted series.
-    first: Instant,
-    last: Instant,
-    /// The runs that reported the conflict.
-    by: BTreeSet<EdgeId>,
 }
 
 /// The result of trying to register a connection as a link.
@@ -84,9 +68,7 @@ impl LinkState {
             watchers: Mutex::new(Vec::new()),
             changes: watch::Sender::new(0),
             removed: watch::Sender::new(false),
-            least_version: AtomicU16::new(0),
-            is_accepted: AtomicBool::new(false),
-            conflict: Mutex::new(None),
+            admission: Mutex::new(Admission::new(config.tuning)),
             identity_rejection: watch::Sender::new(None),
             config,
         }
@@ -95,11 +77,8 @@ impl LinkState {
     /// Returns this node's handshake identity.
     pub fn me(&self) -> Me<'_> {
         let LinkConfig { cluster_id, me, node_uuid, run, name, secret, address, disks, .. } = &self.config;
-        let extension = {
-            let own = disks.own();
-            let DiskState { began_at, sync_count, .. } = if self.is_accepted() { own } else { own.without_a_part() };
-            HelloExtension { began_at, sync_count, address, ..HelloExtension::default() }
-        };
+        let DiskState { began_at, sync_count, .. } = self.admission(|admission| admission.disk_state(disks));
+        let extension = HelloExtension { began_at, sync_count, address, ..HelloExtension::default() };
         Me { identity: Identity { cluster_id, node: *me, uuid: node_uuid, run: *run, name, extension }, secret }
     }
 
@@ -108,9 +87,14 @@ impl LinkState {
         self.members.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Raises the minimum version, because the cluster now writes data that earlier versions cannot read.
-    pub fn require(&self, version: u16) {
-        self.least_version.fetch_max(version, Ordering::Relaxed);
+    /// Runs a step of the admission rules, and publishes this process's rejection if there is one.
+    pub fn admission<T>(&self, step: impl FnOnce(&mut Admission) -> T) -> T {
+        let mut admission = self.admission.lock().unwrap_or_else(PoisonError::into_inner);
+        let result = step(&mut admission);
+        if let Some(reason) = admission.rejection() {
+            self.identity_rejection.send_if_modified(|published| published.replace(reason.clone()).is_none());
+        }
+        result
     }
 
     /// Returns the link to a node if it is up.
@@ -148,123 +132,64 @@ impl LinkState {
         HistoryCheck { last_seen: self.config.disks.last_seen(node) }
     }
 
-    /// Checks this node's disk against what an authenticated member knows about it.
-    ///
-    /// # Errors
-    /// [`LinkRejection::Stopping`] if this member or an earlier one has caused this process to be rejected.
-    pub fn check_own_disk(&self, member: &Identity<'_>) -> Result<(), LinkRejection> {
-        // A node that has joined advertises its address.
-        let has_joined = !member.extension.address.is_empty();
-        if self.is_contradicted_by(member) || (has_joined && self.config.disks.has_missed_join_of(member.node)) {
-            self.reject_self(IdentityRejection::DiskWentBack);
-        }
-        if self.is_rejected() { Err(LinkRejection::Stopping) } else { Ok(()) }
+    /// See [`Admission::check_caller`].
+    pub fn check_caller(&self, caller: &Identity<'_>) -> Result<(), RejectedDialer> {
+        self.check(caller, |admission, caller| admission.check_caller(&self.config.disks, caller))
     }
 
-    /// Postpones [`LinkState::check_own_disk`] for a caller that may be the outdated side itself.
-    ///
-    /// After a whole cluster was rolled back, its old and new machines contradict each other, and whichever checks its
-    /// disk first stops. This node therefore calls back, which makes the caller check first. A caller that passes
-    /// returns its record, and this node then stops.
-    ///
-    /// # Errors
-    /// [`LinkRejection::Busy`].
-    pub fn call_back_if_contradicted(&self, caller: &Identity<'_>) -> Result<(), LinkRejection> {
-        let node = caller.node;
-        let is_caller_unaccepted = caller.extension.began_at > 0 && caller.extension.sync_count == 0;
-        let has_precedence = !self.links().is_empty() || is_caller_unaccepted;
-        if !has_precedence || !self.is_contradicted_by(caller) || self.config.disks.has_missed_join_of(node) {
-            return Ok(());
-        }
-        let address = caller.extension.address;
-        if self.rejections.should_log(node, LinkRejection::Busy) {
-            warn!(%node, name = caller.name, address, "a caller saw another history of this node's disk; hint: stop it if it is a replaced machine");
-        }
-        self.members().saw(node, address);
-        Err(LinkRejection::Busy)
+    /// See [`Admission::check_own_disk`].
+    pub fn check_own_disk(&self, member: &Identity<'_>) -> Result<(), RejectedDialer> {
+        self.check(member, |admission, member| admission.check_own_disk(&self.config.disks, member))
     }
 
-    /// Handles a call from an authenticated member of another cluster. If this node is alone, it has probably lost its
-    /// data and created a second cluster. After a restore, the caller belongs to the cluster that was replaced.
-    pub fn handle_foreign_member(&self, caller: &Identity<'_>) {
-        if self.config.disks.only_member().is_some_and(|only_member| !only_member.is_restored) {
-            self.reject_self(IdentityRejection::FormerMember {
-                peer: caller.name.to_owned(),
-                address: caller.extension.address.to_owned(),
-            });
-        }
+    /// See [`Admission::check_run`].
+    pub fn check_run(&self, member: &Identity<'_>, version: u16) -> Result<(), RejectedDialer> {
+        self.check(member, |admission, member| admission.check_run(&self.config.disks, member, version, clock::monotonic_ms()))
     }
 
-    /// Checks that the peer can read the cluster's data, that no other process is linked under the same identity, and
-    /// that the peer's disk has not gone back in time.
-    ///
-    /// # Errors
-    /// [`LinkRejection::Version`], [`LinkRejection::RunsElsewhere`], [`LinkRejection::DiskWentBack`].
-    pub fn check_run(&self, from: &Identity<'_>, version: u16) -> Result<(), RejectedDialer> {
-        let (node, name) = (from.node, from.name);
-        // Reject this in the handshake. A peer whose link closes after the handshake would redial without a pause.
-        if version < self.least_version.load(Ordering::Relaxed) {
-            if self.rejections.should_log(node, LinkRejection::Version) {
+    fn check(
+        &self,
+        peer: &Identity<'_>,
+        rule: impl FnOnce(&mut Admission, &Candidate) -> Result<(), Denial>,
+    ) -> Result<(), RejectedDialer> {
+        let candidate = Candidate {
+            node: peer.node,
+            disk: peer.disk_state(),
+            last_seen: peer.last_seen(),
+            // A node that has joined advertises its address.
+            has_joined: !peer.extension.address.is_empty(),
+            linked_run: self.link_to(peer.node).map(|link| link.up.run),
+        };
+        self.admission(|admission| rule(admission, &candidate)).map_err(|denial| self.deny(peer, denial))
+    }
+
+    /// Logs a denial and runs its effects.
+    fn deny(&self, peer: &Identity<'_>, denial: Denial) -> RejectedDialer {
+        let Identity { node, name, extension: HelloExtension { address, .. }, .. } = *peer;
+        let rejection = LinkRejection::from(denial);
+        let should_log = || self.rejections.should_log(node, rejection);
+        match denial {
+            Denial::CallBack => {
+                if should_log() {
+                    warn!(%node, name, address, "a caller saw another history of this node's disk; hint: stop it if it is a replaced machine");
+                }
+                self.members().saw(node, address);
+            }
+            Denial::SecondProcess => {
+                let other = self.members().member(node).and_then(|member| member.address.clone()).unwrap_or_default();
+                if should_log() {
+                    warn!(%node, name, other, newcomer = address, "a second process claims to be this member");
+                }
+                self.config.disks.refused_second_run();
+                return RejectedDialer { rejection, other };
+            }
+            Denial::OldVersion if should_log() => {
                 warn!(%node, name, "member's version is too old to read the cluster's data; hint: upgrade that node");
             }
-            return Err(LinkRejection::Version.into());
+            Denial::RolledBack(why) if should_log() => error!(%node, name, address, %why, "the disk of a member has gone back in time"),
+            Denial::OldVersion | Denial::RolledBack(_) | Denial::Stopping | Denial::Deferred => {}
         }
-        // This process may be a copy. A member that has just restarted does not know the original yet, so let the
-        // original link to it first (simulation seed 829589480793).
-        if self.should_defer_to(from.run) {
-            return Err(LinkRejection::Busy.into());
-        }
-        // If the linked process has crashed, its link soon times out and the newcomer's retry succeeds.
-        if self.is_second_process(from) && !mutant!(SecondProcessAccepted) {
-            let other = self.members().member(node).and_then(|member| member.address.clone()).unwrap_or_default();
-            if self.rejections.should_log(node, LinkRejection::RunsElsewhere) {
-                warn!(%node, name, other, newcomer = from.extension.address, "a second process claims to be this member");
-            }
-            self.config.disks.refused_second_run();
-            return Err(RejectedDialer { rejection: LinkRejection::RunsElsewhere, other });
-        }
-        self.config.disks.check(node, from.disk_state()).map_err(|why| {
-            if self.rejections.should_log(node, LinkRejection::DiskWentBack) {
-                error!(%node, name, address = from.extension.address, %why, "the disk of a member has gone back in time");
-            }
-            LinkRejection::DiskWentBack.into()
-        })
-    }
-
-    /// Whether another process is linked under the peer's identity.
-    fn is_second_process(&self, peer: &Identity<'_>) -> bool {
-        self.link_to(peer.node).is_some_and(|link| link.up.run != peer.run)
-    }
-
-    /// Whether a member saw a sync that this disk did not make. The records of a second process do not count.
-    fn is_contradicted_by(&self, member: &Identity<'_>) -> bool {
-        !self.is_second_process(member) && self.config.disks.has_diverged(member.last_seen())
-    }
-
-    /// Records that a member accepted this process or was unreachable.
-    pub fn record_accepted(&self, node: NodeId) {
-        if let Some(member) = self.members().member(node) {
-            member.has_accepted = true;
-        }
-    }
-
-    /// Records that a member accepts another process with this node's identity.
-    pub fn record_conflict(&self, node: NodeId) {
-        if let Some(member) = self.members().member(node) {
-            member.has_accepted = false;
-        }
-    }
-
-    /// Whether every member has accepted this process, or was unreachable, since it was last without any link.
-    pub fn is_accepted(&self) -> bool {
-        if self.is_accepted.load(Ordering::Relaxed) {
-            return true;
-        }
-        let members = self.members();
-        let (is_alone, is_accepted) = (!members.has_members(), members.have_all_accepted());
-        // Do not cache the result while no members are known, because none has been asked.
-        self.is_accepted.store(is_accepted && !is_alone, Ordering::Relaxed);
-        is_accepted
+        rejection.into()
     }
 
     /// Set when members permanently reject this process's identity.
@@ -274,60 +199,10 @@ impl LinkState {
 
     /// Handles a rejection from an authenticated member.
     pub fn handle_rejection(&self, rejection: LinkRejection, by: RejectingPeer) {
-        let why = match rejection {
-            LinkRejection::Removed => return self.was_removed(),
-            LinkRejection::DiskWentBack => IdentityRejection::DiskWentBack,
-            LinkRejection::RunsElsewhere if self.runs_elsewhere_for_long(by.run) => IdentityRejection::RunsElsewhere { address: by.other },
-            _ => return,
-        };
-        // Of two processes with one identity, the newcomer stops. The accepted one continues while it has a link,
-        // unless its disk is now behind the newcomer's.
-        if why == IdentityRejection::DiskWentBack || !self.is_accepted() || self.links().is_empty() {
-            self.reject_self(why);
+        if rejection == LinkRejection::Removed {
+            return self.was_removed();
         }
-    }
-
-    /// Records that this process must stop. The first reason is kept.
-    fn reject_self(&self, why: IdentityRejection) {
-        self.identity_rejection.send_if_modified(|rejection| rejection.is_none() && rejection.replace(why).is_none());
-    }
-
-    /// Whether this process has been rejected. It must then take part in no group until it has exited.
-    pub fn is_rejected(&self) -> bool {
-        self.identity_rejection.borrow().is_some()
-    }
-
-    /// Records a conflict. Returns whether it has lasted longer than a stale link to a crashed run could.
-    fn runs_elsewhere_for_long(&self, by: Option<EdgeId>) -> bool {
-        let now = clock::monotonic();
-        let mut conflict = self.conflict(now);
-        let conflict = conflict.get_or_insert_with(|| IdentityConflict { first: now, last: now, by: BTreeSet::new() });
-        conflict.last = now;
-        conflict.by.extend(by);
-        let tuning = &self.config.tuning;
-        now.saturating_duration_since(conflict.first) >= Duration::from_millis(tuning.silent_ms + tuning.ping_ms)
-    }
-
-    /// Whether members currently accept another process with this node's identity.
-    pub fn is_doubted(&self) -> bool {
-        self.conflict(clock::monotonic()).is_some()
-    }
-
-    /// Whether to hold off linking with `run`, because there is an identity conflict that `run` has not reported.
-    fn should_defer_to(&self, run: EdgeId) -> bool {
-        !self.is_accepted.load(Ordering::Relaxed)
-            && self.conflict(clock::monotonic()).as_ref().is_some_and(|conflict| !conflict.by.contains(&run))
-    }
-
-    /// Locks the conflict state, clearing it if the last report is more than two dial attempts old.
-    fn conflict(&self, now: Instant) -> MutexGuard<'_, Option<IdentityConflict>> {
-        let tuning = &self.config.tuning;
-        let pause = Duration::from_millis(2 * (tuning.backoff_max_ms + tuning.connect_timeout_ms));
-        let mut conflict = self.conflict.lock().unwrap_or_else(PoisonError::into_inner);
-        if conflict.as_ref().is_some_and(|conflict| now.saturating_duration_since(conflict.last) >= pause) {
-            *conflict = None;
-        }
-        conflict
+        self.admission(|admission| admission.handle_rejection(rejection, by, clock::monotonic_ms()));
     }
 
     /// Registers a watcher for future changes.
@@ -366,7 +241,7 @@ impl LinkState {
         }
         self.config.disks.admit(peer.node, peer.disk_state, peer.history);
         member.link_count += 1;
-        member.has_accepted = true;
+        self.admission(|admission| admission.link_up(peer.node));
         member.version = Some(peer.version);
         member.name = Some(peer.name.clone());
         let up = LinkUp { node: peer.node, link: member.link_count, run: peer.run, name: peer.name.clone() };
@@ -404,14 +279,14 @@ impl LinkState {
         for watcher in self.all_watchers() {
             watcher.down(link.up.node, link.up.link);
         }
-        let mut members = self.members();
+        let members = self.members();
         let mut established = LinkTable::clone(&self.established.load());
         let gone = established.remove(&link.up.node);
         debug_assert!(gone.is_some_and(|gone| gone.up.link == link.up.link), "the registered link is not the one that ended");
+        self.admission(Admission::link_down);
         if established.is_empty() {
-            // While this node is isolated, another process could take over its identity unnoticed.
-            self.is_accepted.store(false, Ordering::Relaxed);
-            members.reset_acceptance();
+            // Every member must accept this process again.
+            members.wake_dialers();
         }
         self.established.store(Arc::new(established));
         drop(members);
