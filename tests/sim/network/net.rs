@@ -1,18 +1,19 @@
 //! The simulated network: connectivity, latency and loss between nodes, and between nodes and clients.
 //!
-//! Like a TCP connection, a link either delivers messages in order or breaks. This module also models the handshake of
-//! the real links, which rejects a process whose disk was copied or rolled back. Nodes use the network through
+//! Like a TCP connection, a link either delivers messages in order or breaks. Nodes use the network through
 //! [`SimPeers`](crate::network::peers::SimPeers).
 
 mod faults;
+mod handshake;
 mod slow_attaches;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use engage::cluster::known_disks::{DiskState, HistorySupport, KnownDisks};
-use engage::interfaces::network::{IdentityRejection, LinkUp};
+use engage::cluster::known_disks::KnownDisks;
+use engage::cluster::links::admission::Admission;
+use engage::interfaces::network::IdentityRejection;
 use engage::interfaces::peers::{Lane, NodeId, PeerError};
 use engage::ledger::model::ids::EdgeId;
 use rand::rngs::StdRng;
@@ -33,11 +34,6 @@ const LINK_TIMEOUT_US: u64 = 2_000_000;
 const RETRY_US: std::ops::Range<u64> = 20_000..600_000;
 /// The delay before a node first redials a peer whose link went down.
 const REDIAL_US: std::ops::Range<u64> = 0..60_000;
-/// A process exits after it has been rejected as a duplicate for this long. By then, a link to a predecessor that died
-/// silently has timed out.
-const DUPLICATE_TIMEOUT_US: u64 = LINK_TIMEOUT_US + 500_000;
-/// A member that does not respond for this long counts as unreachable.
-const CONNECT_TIMEOUT_US: u64 = 1_000_000;
 /// A starting node that reaches no other member for this long starts serving anyway.
 const ACCEPT_TIMEOUT_US: u64 = 1_000_000;
 
@@ -66,8 +62,8 @@ pub struct State {
     retry_us: BTreeMap<Pair, u64>,
     /// The number of links that each process has had to each node. A process sees this as the link's ID.
     link_counts: BTreeMap<(Process, NodeId), u64>,
-    /// Links to a process whose machine lost power, and the time until which the survivor considers them open.
-    half_open_links: BTreeMap<(Process, Process), u64>,
+    /// The links of each process to nodes whose machine lost power.
+    half_open_links: BTreeMap<(Process, NodeId), HalfOpenLink>,
     pub faults: NetFaults,
     slow_attaches: SlowAttaches,
     /// For each client socket, the node and the arrival time of the last message in each direction.
@@ -79,14 +75,9 @@ struct Peer {
     run: EdgeId,
     name: String,
     disks: Arc<KnownDisks>,
-    /// When the process started asking the other members to accept it.
-    handshake_since_us: u64,
-    /// The times of the first and the latest rejection as a duplicate.
-    duplicate_rejections_us: Option<(u64, u64)>,
-    /// The members that rejected this process as a duplicate, each with the ID of the run that did so.
-    rejected_by: BTreeMap<NodeId, EdgeId>,
-    /// Whether every member has accepted the process or was unreachable. Reset when the process loses its last link.
-    is_accepted: bool,
+    admission: Admission,
+    /// When the process began its current connection attempts.
+    dialing_since_us: u64,
     /// Whether the process has started its shards and accepts calls from nodes that it does not know.
     is_listening: bool,
     known_nodes: BTreeSet<NodeId>,
@@ -95,11 +86,11 @@ struct Peer {
     linked: BTreeMap<NodeId, usize>,
 }
 
-impl Peer {
-    /// The state that the process reports in a handshake.
-    fn disk_state(&self) -> DiskState {
-        if self.is_accepted { self.disks.own() } else { self.disks.own().without_a_part() }
-    }
+/// A link that only its surviving end considers open.
+struct HalfOpenLink {
+    run: EdgeId,
+    machine: usize,
+    until_us: u64,
 }
 
 /// A connection between two nodes. `directions[0]` leads from the lower node ID to the higher.
@@ -146,10 +137,8 @@ impl Net {
             run,
             name,
             disks,
-            handshake_since_us: now_us(),
-            duplicate_rejections_us: None,
-            rejected_by: BTreeMap::new(),
-            is_accepted: false,
+            admission: Admission::default(),
+            dialing_since_us: now_us(),
             is_listening: false,
             known_nodes: BTreeSet::new(),
             removed_nodes: BTreeSet::new(),
@@ -159,9 +148,19 @@ impl Net {
     }
 
     pub fn add_known_node(&self, me: Process, node: NodeId) {
-        if let Some(peer) = self.state().peers.get_mut(&me) {
-            peer.known_nodes.insert(node);
+        let mut state = self.state();
+        let Some(peer) = state.peers.get_mut(&me).filter(|_| node != me.0) else { return };
+        peer.admission.add_member(node);
+        if peer.known_nodes.insert(node) {
+            // A new dialer starts without a backoff, but not before the end of an earlier link is reported.
+            let soon_us = now_us() + RETRY_US.start + state.plan.delay_us;
+            let retries = state.retry_us.iter_mut().filter(|((low, high), _)| [(*low, high.0), (*high, low.0)].contains(&(me, node)));
+            retries.for_each(|(_, retry_us)| *retry_us = soon_us.min(*retry_us));
         }
+    }
+
+    pub fn is_admitted(&self, me: Process) -> bool {
+        self.state().peers.get_mut(&me).is_some_and(|peer| peer.admission.is_admitted())
     }
 
     pub fn remove_known_node(&self, me: Process, node: NodeId) {
@@ -169,6 +168,7 @@ impl Net {
         let Some(peer) = state.peers.get_mut(&me) else { return };
         peer.known_nodes.remove(&node);
         peer.removed_nodes.insert(node);
+        peer.admission.remove_member(node);
         if let Some(other) = state.linked(me, node) {
             state.notify_removed(other);
             state.break_link(pair_of(me, other));
@@ -271,10 +271,12 @@ impl Net {
                 }
                 state.retry_us.insert(pair, now_us() + 50_000);
                 if !is_powered {
-                    state.half_open_links.insert((other, process), now_us() + after_us);
+                    let link = HalfOpenLink { run: state.peers[&process].run, machine, until_us: now_us() + after_us };
+                    state.half_open_links.insert((other, process.0), link);
                 }
             }
             state.peers.remove(&process);
+            state.half_open_links.retain(|(survivor, _), _| *survivor != process);
         }
     }
 
@@ -323,11 +325,12 @@ impl State {
     /// Removes a link without notifying its ends. Returns whether it existed.
     fn unlink(&mut self, pair: Pair) -> bool {
         for (process, other) in [pair, (pair.1, pair.0)] {
-            if let Some(peer) = self.peers.get_mut(&process) {
-                peer.linked.remove(&other.0);
+            if let Some(peer) = self.peers.get_mut(&process)
+                && peer.linked.remove(&other.0).is_some()
+            {
+                peer.admission.link_down();
                 if peer.linked.is_empty() {
-                    // A duplicate could be accepted while this process has no links, so it must be accepted again.
-                    (peer.is_accepted, peer.handshake_since_us) = (false, now_us());
+                    peer.dialing_since_us = now_us();
                 }
             }
         }
@@ -446,151 +449,12 @@ impl State {
         }
     }
 
-    fn connect_all(&mut self) {
-        let processes: Vec<Process> = self.peers.keys().copied().collect();
-        for (index, low) in processes.iter().copied().enumerate() {
-            for high in processes[index + 1..].iter().copied().filter(|high| high.0 != low.0) {
-                let pair = (low, high);
-                if self.links.contains_key(&pair) || self.retry_us.get(&pair).is_some_and(|retry_us| *retry_us > now_us()) {
-                    continue;
-                }
-                self.try_connect(pair);
-            }
-        }
-    }
-
     /// Returns whether a starting process may serve: it is alone, has a link, or has waited without being rejected.
     fn may_serve(&self, me: Process, waited_us: u64, alone_after_us: u64) -> bool {
-        let Some(peer) = self.peers.get(&me) else { return false };
-        let was_recently_rejected = peer.duplicate_rejections_us.is_some_and(|(_, last_us)| now_us() < last_us + 2 * RETRY_US.end);
+        let Some(peer) = self.peers.get(&me).filter(|peer| peer.admission.rejection().is_none()) else { return false };
         if peer.known_nodes.is_empty() {
             return waited_us >= alone_after_us;
         }
-        !peer.linked.is_empty() || (waited_us >= ACCEPT_TIMEOUT_US && !was_recently_rejected)
-    }
-
-    /// Applies the handshake rules of the real links. Returns the rejected process and the reason, if there is one.
-    fn handshake_rejection(&self, pair: Pair) -> Option<(Process, IdentityRejection)> {
-        [pair, (pair.1, pair.0)].into_iter().find_map(|(listener_id, dialer_id)| {
-            let (listener, other) = (&self.peers[&listener_id], &self.peers[&dialer_id]);
-            let half_open = self
-                .half_open_links
-                .iter()
-                .find(|((survivor, gone), until_us)| *survivor == listener_id && gone.0 == dialer_id.0 && **until_us > now_us());
-            if let Some(machine) = listener.linked.get(&dialer_id.0).copied().or_else(|| half_open.map(|((_, gone), _)| gone.1)) {
-                return Some((dialer_id, IdentityRejection::RunsElsewhere { address: format!("place {machine}") }));
-            }
-            let is_rolled_back = listener.disks.check(dialer_id.0, other.disk_state()).is_err()
-                || other.disks.has_diverged(listener.disks.last_seen(dialer_id.0))
-                || other.disks.has_missed_join_of(listener_id.0);
-            is_rolled_back.then_some((dialer_id, IdentityRejection::DiskWentBack))
-        })
-    }
-
-    /// Returns whether every member has accepted the process or is unreachable, as the real links do.
-    pub fn is_accepted(&mut self, me: Process) -> bool {
-        let Some(peer) = self.peers.get(&me).filter(|peer| !peer.is_accepted && !peer.known_nodes.is_empty()) else { return true };
-        let is_overdue = now_us() >= peer.handshake_since_us + CONNECT_TIMEOUT_US;
-        let is_unreachable = |node: NodeId| {
-            let mut others = self.peers.iter().filter(|((other, _), _)| *other == node);
-            others.all(|((_, index), other)| {
-                let is_silent = self.faults.is_silent(me.1, *index) || self.faults.is_silent(*index, me.1);
-                !other.known_nodes.contains(&me.0) || (is_silent && is_overdue)
-            })
-        };
-        // A rejection counts only while the process that sent it is still running.
-        let is_running = |node: &NodeId, run: &EdgeId| self.peers.iter().any(|((other, _), member)| other == node && member.run == *run);
-        let is_rejected_by = |node: &NodeId| peer.rejected_by.get(node).is_some_and(|run| is_running(node, run));
-        let is_resolved = |node: &NodeId| peer.linked.contains_key(node) || (!is_rejected_by(node) && is_unreachable(*node));
-        let is_accepted = peer.known_nodes.iter().all(is_resolved);
-        if let Some(peer) = self.peers.get_mut(&me) {
-            peer.is_accepted = is_accepted;
-        }
-        is_accepted
-    }
-
-    /// Records a rejection by `by`, and notifies the process if it must exit.
-    fn reject(&mut self, process: Process, by: Process, reason: IdentityRejection) {
-        let Some(run) = self.peers.get(&by).map(|peer| peer.run) else { return };
-        self.is_accepted(process);
-        let due_us = now_us() + self.plan.delay_us;
-        let Some(peer) = self.peers.get_mut(&process) else { return };
-        let mut is_final = true;
-        if matches!(reason, IdentityRejection::RunsElsewhere { .. }) {
-            peer.rejected_by.insert(by.0, run);
-            let first_us = peer
-                .duplicate_rejections_us
-                .filter(|(_, last_us)| now_us() < last_us + 2 * RETRY_US.end)
-                .map_or(now_us(), |(first_us, _)| first_us);
-            peer.duplicate_rejections_us = Some((first_us, now_us()));
-            is_final = now_us() >= first_us + DUPLICATE_TIMEOUT_US;
-        }
-        if is_final && (reason == IdentityRejection::DiskWentBack || !peer.is_accepted || peer.linked.is_empty()) {
-            let address = peer.address;
-            self.queue.send(address, due_us, Message::Rejected(reason));
-        }
-    }
-
-    /// Returns whether a process holds back from connecting to a member. As with the real links, a process that was
-    /// rejected as a duplicate must not get ahead of the original at a member that has just started.
-    fn holds_back(&self, process: Process, target: Process) -> bool {
-        let (Some(peer), Some(member)) = (self.peers.get(&process), self.peers.get(&target)) else { return false };
-        let was_recently_rejected = peer.duplicate_rejections_us.is_some_and(|(_, last_us)| now_us() < last_us + 2 * RETRY_US.end);
-        !peer.is_accepted && was_recently_rejected && !peer.rejected_by.values().any(|run| *run == member.run)
-    }
-
-    fn try_connect(&mut self, pair: Pair) {
-        let (low_machine, high_machine) = (pair.0.1, pair.1.1);
-        if self.faults.is_silent(low_machine, high_machine) || self.faults.is_silent(high_machine, low_machine) {
-            return;
-        }
-        let retry_us = now_us() + self.rng.random_range(RETRY_US);
-        let (low, high) = (&self.peers[&pair.0], &self.peers[&pair.1]);
-        let removed =
-            [(low, pair.1), (high, pair.0)].into_iter().find(|(peer, other)| peer.removed_nodes.contains(&other.0)).map(|(_, other)| other);
-        if let Some(removed) = removed {
-            self.retry_us.insert(pair, retry_us);
-            return self.notify_removed(removed);
-        }
-        // The lower node ID accepts an unknown peer that joined while it was down.
-        let is_newer = low.is_listening && low.known_nodes.iter().chain(&low.removed_nodes).all(|known| *known < pair.1.0);
-        if !(low.known_nodes.contains(&pair.1.0) || is_newer) || !high.known_nodes.contains(&pair.0.0) {
-            return;
-        }
-        // As with the real links, both ends dial, and the listener checks for a duplicate before the dialer can hold
-        // back.
-        for (listener, dialer) in [(low, pair.1), (high, pair.0)] {
-            if listener.linked.contains_key(&dialer.0) {
-                listener.disks.refused_second_run();
-            }
-        }
-        if self.holds_back(pair.0, pair.1) || self.holds_back(pair.1, pair.0) {
-            self.retry_us.insert(pair, retry_us);
-            return;
-        }
-        if let Some((rejected, reason)) = self.handshake_rejection(pair) {
-            self.retry_us.insert(pair, retry_us);
-            let by = if rejected == pair.0 { pair.1 } else { pair.0 };
-            return self.reject(rejected, by, reason);
-        }
-        let number = self.next_link;
-        self.next_link += 1;
-        let mut link = Link { number, directions: Default::default() };
-        for (index, (process, other)) in [(1, pair), (0, (pair.1, pair.0))] {
-            let due_us = now_us() + self.delay_us(low_machine, high_machine);
-            let count = self.link_counts.entry((process, other.0)).or_default();
-            *count += 1;
-            let up = LinkUp { node: other.0, link: *count, run: self.peers[&other].run, name: self.peers[&other].name.clone() };
-            let disk_state = self.peers[&other].disk_state();
-            let peer = self.peers.get_mut(&process).expect("both ends of a new link are running");
-            peer.disks.admit(other.0, disk_state, HistorySupport::Recorded);
-            peer.linked.insert(other.0, other.1);
-            peer.rejected_by.remove(&other.0);
-            let address = peer.address;
-            self.queue.send(address, due_us, Message::LinkUp(up));
-            // Messages to this process must arrive after its `LinkUp`.
-            link.directions[index] = LinkDirection { last_due_us: [due_us; 3], ..LinkDirection::default() };
-        }
-        self.links.insert(pair, link);
+        !peer.linked.is_empty() || (waited_us >= ACCEPT_TIMEOUT_US && !peer.admission.is_doubted(now_us() / 1_000))
     }
 }

@@ -152,7 +152,7 @@ impl Network for SimPeers {
     }
 
     fn is_heard(&self) -> bool {
-        self.net.state().is_accepted(self.me)
+        self.net.is_admitted(self.me)
     }
 
     fn unheard(&self) -> watch::Receiver<Option<IdentityRejection>> {
