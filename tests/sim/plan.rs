@@ -23,8 +23,10 @@ use triggers::TriggerPlan;
 
 use crate::population::Population;
 
-/// The maximum average interval between publishes in runs with a tight buffer.
+/// The maximum average interval between publishes in runs with a tight buffer or narrow links.
 const TIGHT_EVERY_MS: u64 = 300;
+/// With narrow links, payloads have up to this much text, so that a node returns to a backlog.
+const NARROW_TEXT_MAX_BYTES: usize = 16_000;
 /// Selects the seeds with an experiment, and avoids the regression seeds that found their bug without one.
 const EXPERIMENT_REMAINDERS: [u64; 7] = [5, 6, 13, 20, 27, 28, 29];
 /// Likewise for the seeds with a global cap.
@@ -68,6 +70,7 @@ impl Plan {
         let commit_delay_ms = cluster::draw_commit_delay_ms(&mut stream(seed, "delay"));
         let cluster = ClusterPlan { commit_delay_ms, ..cluster::draw(&mut stream(seed, "cluster")) };
         let cluster = zones::add(&mut stream(seed, "zones"), seed, cluster);
+        let cluster = cluster::limit_bandwidth(&mut stream(seed, "bandwidth"), cluster);
         let safety_ms = cluster::draw_safety_ms(&mut stream(seed, "safety"));
         let faults = schedule::draw(&mut stream(seed, "faults"), &cluster, safety_ms);
         let faults = if cluster.zones.has_zones {
@@ -139,7 +142,11 @@ impl Plan {
 /// Generates the population. A tight buffer fills up during a run only if the publish rate is high.
 fn draw_population(seed: u64, cluster: &ClusterPlan) -> Population {
     let mut population = Population::draw(&mut stream(seed, "people"));
-    if cluster.has_tight_buffer() {
+    let is_narrow = cluster.link.megabits_per_second.is_some();
+    if is_narrow {
+        population.mix.text_max_bytes = NARROW_TEXT_MAX_BYTES;
+    }
+    if cluster.has_tight_buffer() || is_narrow {
         population.publish_every_ms = population.publish_every_ms.min(TIGHT_EVERY_MS);
     }
     population

@@ -78,6 +78,8 @@ pub struct PublishMix {
     pub max_offers: f64,
     /// A publisher crashes after a failed attempt, and never learns the result.
     pub publisher_crashes: f64,
+    /// The limit on the text in a payload.
+    pub text_max_bytes: usize,
 }
 
 impl Population {
@@ -121,6 +123,7 @@ impl Behavior {
 impl PublishMix {
     fn draw(rng: &mut impl Rng) -> PublishMix {
         PublishMix {
+            text_max_bytes: 200,
             duplicate: draw_probability(rng, 0.1),
             conflict: draw_probability(rng, 0.06),
             withdraw: draw_probability(rng, 0.08),

@@ -139,6 +139,9 @@ pub const PATHS: &[(&str, u64)] = &[
     ("hook_away", 1),
     ("hook_broken", 1),
     ("hook_busy", 1),
+    // About one seed in five has narrow links.
+    ("congested_bulk_message", 5),
+    ("congested_live_message", 20),
     // Effects of disk and clock faults.
     ("unsynced_lost", 5),
     ("clock_jump_of_an_owner", 1),

@@ -1,8 +1,9 @@
-//! The simulated network: connectivity, latency and loss between nodes, and between nodes and clients.
+//! The simulated network: connectivity, latency, bandwidth and loss between nodes, and between nodes and clients.
 //!
 //! Like a TCP connection, a link either delivers messages in order or breaks. Nodes use the network through
 //! [`SimPeers`](crate::network::peers::SimPeers).
 
+mod bandwidth;
 mod faults;
 mod handshake;
 mod slow_attaches;
@@ -20,6 +21,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use tokio::sync::watch;
 
+use bandwidth::Bottleneck;
 use faults::NetFaults;
 use slow_attaches::SlowAttaches;
 
@@ -34,6 +36,8 @@ const LINK_TIMEOUT_US: u64 = 2_000_000;
 const RETRY_US: std::ops::Range<u64> = 20_000..600_000;
 /// The delay before a node first redials a peer whose link went down.
 const REDIAL_US: std::ops::Range<u64> = 0..60_000;
+/// A link counts as congested if its socket buffer delays a message by this much. No single publish does that.
+const CONGESTED_US: u64 = 30_000;
 /// A starting node that reaches no other member for this long starts serving anyway.
 const ACCEPT_TIMEOUT_US: u64 = 1_000_000;
 
@@ -104,6 +108,8 @@ struct LinkDirection {
     /// When this direction became blocked. Messages wait in `held` until it is open again.
     silent_since_us: Option<u64>,
     held: VecDeque<(Lane, Message)>,
+    /// `None` if the bandwidth is unlimited.
+    bottleneck: Option<Bottleneck<(Lane, Message)>>,
     /// The arrival time of the last message on each lane.
     last_due_us: [u64; 3],
 }
@@ -280,11 +286,16 @@ impl Net {
         }
     }
 
-    /// Closes silent links and connects new ones. Must be called every few milliseconds.
+    /// Closes silent links, connects new ones and refills socket buffers. Must be called every few milliseconds.
     pub fn maintain_links(&self) {
         let mut state = self.state();
         state.close_silent_links();
         state.connect_all();
+        let pairs: Vec<Pair> = state.links.keys().copied().collect();
+        for (low, high) in pairs {
+            state.drain_bottleneck(low, high);
+            state.drain_bottleneck(high, low);
+        }
     }
 
     /// Breaks the link between two machines, if there is one.
@@ -369,16 +380,42 @@ impl State {
         Ok(number)
     }
 
-    /// Schedules a message's arrival, after all earlier messages on its lane and on higher ones.
+    /// Passes a message to its link.
     fn schedule(&mut self, (me, to): (Process, Process), lane: Lane, message: Message) {
         if self.slow_attaches.delays(me, &message) {
             return self.slow_attaches.delayed.push(((me, to), message));
         }
+        let Some(bottleneck) = self.bottleneck(me, to) else { return self.schedule_arrival((me, to), lane, message, now_us()) };
+        let Message::Peer { payload, .. } = &message else { unreachable!("links carry only peer messages") };
+        let (PeerMessage::OneWay { body, .. } | PeerMessage::Request { body, .. } | PeerMessage::Response { body, .. }) = payload;
+        let body_bytes = body.len() as u64;
+        bottleneck.push(lane as usize, (lane, message), body_bytes);
+        self.drain_bottleneck(me, to);
+    }
+
+    fn bottleneck(&mut self, from: Process, to: Process) -> Option<&mut Bottleneck<(Lane, Message)>> {
+        self.links.get_mut(&pair_of(from, to))?.directions[usize::from(from > to)].bottleneck.as_mut()
+    }
+
+    fn drain_bottleneck(&mut self, from: Process, to: Process) {
+        if self.faults.is_silent(from.1, to.1) {
+            return;
+        }
+        while let Some(((lane, message), sent_us)) = self.bottleneck(from, to).and_then(|bottleneck| bottleneck.pop(now_us())) {
+            if sent_us > now_us() + CONGESTED_US {
+                coverage::count(if lane == Lane::Snapshot { "congested_bulk_message" } else { "congested_live_message" });
+            }
+            self.schedule_arrival((from, to), lane, message, sent_us);
+        }
+    }
+
+    /// Schedules a message's arrival, after all earlier messages on its lane and on higher ones.
+    fn schedule_arrival(&mut self, (me, to): (Process, Process), lane: Lane, message: Message, sent_us: u64) {
         let Some(address) = self.peers.get(&to).map(|peer| peer.address) else { return };
         let delay_us = self.delay_us(me.1, to.1);
         let Some(link) = self.links.get_mut(&pair_of(me, to)) else { return };
         let last_us = &mut link.directions[usize::from(me > to)].last_due_us;
-        let due_us = last_us[..=lane as usize].iter().fold(now_us() + delay_us, |due_us, last_us| due_us.max(last_us + 1));
+        let due_us = last_us[..=lane as usize].iter().fold(sent_us + delay_us, |due_us, last_us| due_us.max(last_us + 1));
         last_us[lane as usize] = due_us;
         self.queue.send(address, due_us, message);
     }

@@ -28,13 +28,15 @@ pub struct NodePlan {
     pub sync_jitter_us: u64,
 }
 
-/// One-way latencies between nodes and to clients.
+/// One-way latencies between nodes and to clients, and the bandwidth between nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct LinkPlan {
     pub delay_us: u64,
     pub jitter_us: u64,
     pub client_delay_us: u64,
     pub client_jitter_us: u64,
+    /// The limit for each direction of each link. Drawn from a separate stream by [`limit_bandwidth`].
+    pub megabits_per_second: Option<u64>,
 }
 
 /// The initial nodes and their configuration.
@@ -114,6 +116,19 @@ pub fn draw_commit_delay_ms(rng: &mut StdRng) -> u64 {
     if rng.random_ratio(1, 4) { [5, 25, 25, COMMIT_DELAY_MAX_MS][rng.random_range(0..4)] } else { 0 }
 }
 
+/// One cluster in five has narrow links. Half of those keep enough log to catch up without a snapshot.
+pub fn limit_bandwidth(rng: &mut StdRng, mut cluster: ClusterPlan) -> ClusterPlan {
+    if rng.random_ratio(1, 5) {
+        cluster.link.megabits_per_second = Some([5, 10, 20][rng.random_range(0..3)]);
+        // Their payloads are large, and should not fill the replay buffers sooner.
+        cluster.buffer_bytes = 4 << 20;
+        if rng.random_ratio(1, 2) {
+            cluster.keep_log_bytes = 16 << 20;
+        }
+    }
+    cluster
+}
+
 /// Draws the length of the safety phase.
 pub fn draw_safety_ms(rng: &mut StdRng) -> u64 {
     rng.random_range(20_000..=60_000)
@@ -135,5 +150,6 @@ fn draw_link(rng: &mut StdRng) -> LinkPlan {
         jitter_us: rng.random_range(0..=8_000),
         client_delay_us: rng.random_range(500..=40_000),
         client_jitter_us: rng.random_range(0..=30_000),
+        megabits_per_second: None,
     }
 }

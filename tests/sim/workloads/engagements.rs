@@ -21,7 +21,7 @@ pub struct Engagement {
 pub fn draw(rng: &mut StdRng, mix: &PublishMix, (user, id): (&str, &str), ledger_ms: Option<u64>) -> Engagement {
     let mut body = json!({
         "id": id,
-        "payload": {"for": user, "named": id, "text": "x".repeat(rng.random_range(0..200))},
+        "payload": {"for": user, "named": id, "text": "x".repeat(rng.random_range(0..mix.text_max_bytes))},
         "steps": if rng.random_bool(0.4) { 1 } else { rng.random_range(1..=STEPS_MAX) },
         "priority": rng.random_range(-1..=1),
     });

@@ -11,7 +11,7 @@ use engage::ledger::model::ids::EdgeId;
 use engage::ledger::model::version::Version;
 use rand::RngExt;
 
-use super::{Link, LinkDirection, Pair, Process, RETRY_US, State};
+use super::{Bottleneck, Link, LinkDirection, Pair, Process, RETRY_US, State};
 use crate::coverage;
 use crate::determinism::time::now_us;
 use crate::network::message::Message;
@@ -170,8 +170,9 @@ impl State {
             peer.admission.link_up(other.0);
             peer.linked.insert(other.0, other.1);
             self.queue.send(peer.address, due_us, Message::LinkUp(up));
+            let bottleneck = self.plan.megabits_per_second.map(Bottleneck::new);
             // Messages to this process must arrive after its `LinkUp`.
-            link.directions[index] = LinkDirection { last_due_us: [due_us; 3], ..LinkDirection::default() };
+            link.directions[index] = LinkDirection { bottleneck, last_due_us: [due_us; 3], ..LinkDirection::default() };
         }
         self.links.insert(pair, link);
     }
