@@ -324,7 +324,7 @@ fn pair_of(a: Process, b: Process) -> Pair {
 
 impl State {
     /// Returns the process at the other end of the link from `me` to `node`.
-    fn linked(&self, me: Process, node: NodeId) -> Option<Process> {
+    pub fn linked(&self, me: Process, node: NodeId) -> Option<Process> {
         self.peers.get(&me)?.linked.get(&node).map(|machine| (node, *machine))
     }
 

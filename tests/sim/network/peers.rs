@@ -99,6 +99,10 @@ impl SimPeers {
 
 #[async_trait]
 impl Peers for SimPeers {
+    fn may_reach(&self, node: NodeId) -> bool {
+        self.net.state().linked(self.me, node).is_some()
+    }
+
     fn reject_rolled_back(&self, node: NodeId) {
         self.net.reject_rolled_back(self.me, node);
     }
