@@ -11,8 +11,8 @@
 //! The check has limits:
 //!
 //! - Peers persist the count every 5 s. A shorter rollback goes undetected if all of them crashed.
-//! - Versions up to 0.6.0 report their count only every 100 ms. If such a node loses entries that it acknowledged since,
-//!   only the leader that counted them detects it (`shard/replication/lost_entries.rs`).
+//! - Versions up to 0.6.0 report their count only every 100 ms. If such a node loses entries that it acknowledged
+//!   since, only the leader that counted them detects it (`shard/replication/lost_entries.rs`).
 //! - An up-to-date copy of an isolated node is accepted, and the original is rejected when it returns.
 //! - A copy and an original that reach disjoint peers go undetected until those peers reconnect.
 //! - Single nodes, and versions without the counter, are unprotected. Versions before 0.4.0 compare only counts.

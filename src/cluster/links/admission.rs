@@ -184,7 +184,7 @@ impl Admission {
             LinkRejection::DiskWentBack => self.reject_self(IdentityRejection::DiskWentBack),
             LinkRejection::RunsElsewhere => {
                 let has_lasted = self.record_conflict(by.run, now_ms);
-                // Of two processes with one identity, the newcomer stops. The accepted one continues while it has a link.
+                // Of two processes with one identity, the newcomer stops. The accepted one continues while linked.
                 if has_lasted && (!self.is_accepted() || self.link_count == 0) {
                     self.reject_self(IdentityRejection::RunsElsewhere { address: by.other });
                 }
