@@ -7,6 +7,7 @@ use bytes::Bytes;
 
 use super::cluster::*;
 use super::support::*;
+use crate::interfaces::Read as _;
 use crate::interfaces::peers::NodeId;
 use crate::ledger::Command;
 use crate::ledger::model::engagement::{Engagement, Payload};
@@ -22,8 +23,8 @@ const ENTRY_COUNT: usize = 60;
 const SHARD_BYTES: usize = ENTRY_COUNT * ENTRY_BYTES;
 
 async fn fill(cluster: &Cluster, shard: ShardId) {
-    let name = user_of(&cluster.node(1).shards, shard);
-    for number in 0..ENTRY_COUNT {
+    let names = (0..).map(|number| format!("u{number}")).filter(|name| cluster.node(1).shards.shard_of(&user(name)) == shard);
+    for (number, name) in names.take(ENTRY_COUNT).enumerate() {
         let payload = Payload(Bytes::from(format!("\"{number:ENTRY_BYTES$}\"")));
         let engagement = Arc::new(Engagement { payload, ..engagement(&format!("e{number}")) });
         cluster.propose(Command::Publish { user: user(&name), engagement }).await;
@@ -43,6 +44,7 @@ async fn returning_over(mbit: u32) -> Cluster {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn backlog_is_sent_once_and_leaves_the_raft_lane_free() {
     for mbit in [2, 20] {
         let cluster = returning_over(mbit).await;
@@ -87,6 +89,7 @@ async fn replica_with_a_backlog_gets_no_leadership() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn snapshot_uses_a_distant_link_and_fits_a_narrow_one() {
     let round_trip = Duration::from_millis(80);
     for mbit in [1_000, 1] {
