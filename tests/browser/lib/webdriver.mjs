@@ -91,11 +91,14 @@ function serialize(call) {
 
 function createPage(call, onClose) {
   const perform = (type, actions) => call("POST", "/actions", { actions: [{ type, id: type, actions }] });
+  const evaluate = (run, ...args) => call("POST", "/execute/sync", { script: `return (${run})(...arguments)`, args });
+  // WebKit's driver can return before the page's module scripts have run.
+  const untilLoaded = () => until("the page has loaded", () => evaluate(() => document.readyState === "complete"));
   return {
-    goto: (url) => call("POST", "/url", { url }),
+    goto: (url) => call("POST", "/url", { url }).then(untilLoaded),
     goBack: () => call("POST", "/back", {}),
-    reload: () => call("POST", "/refresh", {}),
-    evaluate: (run, ...args) => call("POST", "/execute/sync", { script: `return (${run})(...arguments)`, args }),
+    reload: () => call("POST", "/refresh", {}).then(untilLoaded),
+    evaluate,
     mouse: {
       click: (x, y) =>
         perform("pointer", [
