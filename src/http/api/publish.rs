@@ -28,6 +28,8 @@ use crate::telemetry::names::{PUBLISH_SECONDS, PUBLISHES_TOTAL};
 use crate::telemetry::traces::RequestSpan;
 use crate::util::clock;
 
+pub(super) const CAMPAIGN_HINT: &str = "to send one payload to many users, use a campaign, whose payload is not counted per user";
+
 /// Publish an engagement to a user
 ///
 /// Idempotent on (user, engagement ID, window). Publishing the same key again changes nothing and returns the state of
@@ -47,7 +49,7 @@ use crate::util::clock;
         (status = 200, description = "The key already exists. Nothing changed, unless a higher `revision` replaced the payload of the open delivery.", body = Published),
         (status = 202, description = "A fire-and-forget publish was sent. `devices` is the number of recipients.", body = Published),
         (status = 409, description = "`different_engagement`: the key already exists with different content. The existing delivery is unchanged."),
-        (status = 507, description = "`buffer_full`: a limit is reached. `detail` names its configuration key."),
+        (status = 507, description = "`buffer_full`: a limit is reached. `detail` names its configuration key. The ledger's limit counts a payload once for each user, so use a campaign to send one payload to many users."),
     ),
 )]
 pub async fn publish(api: web::Data<Api>, caller: Caller, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
@@ -246,8 +248,12 @@ fn full(user: &UserId, bound: ExceededLimit) -> Problem {
         ExceededLimit::Records => (format!("user {user:?} has too many deliveries in open windows"), "limits.records_per_user"),
         ExceededLimit::Ledger => ("the ledger of this user's shard is full".to_owned(), "limits.ledger_bytes_per_shard"),
     };
-    let hint = if matches!(bound, ExceededLimit::Ledger) { "archive ended campaigns, or raise" } else { "the limit is" };
-    Problem::new(Code::BufferFull, format!("{what}; hint: {hint} {key}")).with("bound", key)
+    let hint = if matches!(bound, ExceededLimit::Ledger) {
+        format!("archive ended campaigns, or raise {key}; {CAMPAIGN_HINT}")
+    } else {
+        format!("the limit is {key}")
+    };
+    Problem::new(Code::BufferFull, format!("{what}; hint: {hint}")).with("bound", key)
 }
 
 /// Rejects an engagement that would expire before its `not_before` time.

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use super::fakes::{FakeNode, node, node_with};
 use super::{TestResponse, admin, send};
 use crate::http::middleware::limits::Bounds;
+use crate::http::middleware::warnings;
 use crate::http::state::CallError;
 use crate::ledger::Command;
 use crate::ledger::model::engagement::Targets;
@@ -83,6 +84,7 @@ async fn publish_over_limit_returns_507_with_key() {
         node.users.will_reply(Ok(Reply::Publish(PublishReply::Full(bound))));
         let problem = publish(&node, survey()).await.problem(507, "buffer_full");
         assert!(problem["detail"].as_str().unwrap().contains(key), "{problem}");
+        assert_eq!(problem["detail"].as_str().unwrap().contains("use a campaign"), bound == ExceededLimit::Ledger, "{problem}");
     }
 }
 
@@ -202,6 +204,29 @@ async fn bulk_publish_accepts_up_to_ten_thousand_users() {
     let users: Vec<String> = (0..=10_000).map(|number| format!("u{number}")).collect();
     let response = send(&node, admin(Method::POST, "/v1/engagements").set_json(json!({"users": users, "engagement": survey()}))).await;
     response.problem(413, "too_large");
+}
+
+#[actix_web::test]
+async fn bulk_publish_of_a_repeated_payload_recommends_a_campaign() {
+    let node = node();
+    node.users.will_reply_with(|_| Ok(queued()));
+    let users: Vec<String> = (0..300).map(|number| format!("u{number}")).collect();
+    let payload = "x".repeat(4_096);
+    let equal: Vec<_> = users.iter().map(|user| json!({"user": user, "id": "tour", "payload": payload})).collect();
+    let personal: Vec<_> = users.iter().map(|user| json!({"user": user, "id": "tour", "payload": [user, &payload]})).collect();
+    let cases = [
+        ("many users", json!({"users": users, "engagement": {"id": "tour", "payload": payload}}), true),
+        ("equal items", json!({"items": equal}), true),
+        ("personal items", json!({"items": personal}), false),
+        ("few users", json!({"users": users[..200], "engagement": {"id": "tour", "payload": payload}}), false),
+        ("not stored", json!({"users": users, "engagement": {"id": "tour", "payload": payload, "mode": "fire_and_forget"}}), false),
+    ];
+    for (case, body, has_warning) in cases {
+        let response = warnings::named(super::start(&node, admin(Method::POST, "/v1/engagements").set_json(body)).await);
+        let response: serde_json::Value = actix_web::test::read_body_json(response).await;
+        assert!(response["results"].as_array().unwrap().iter().all(|result| result["status"] != "error"), "{case}");
+        assert_eq!(response["warnings"].to_string().contains("use a campaign"), has_warning, "{case}");
+    }
 }
 
 #[actix_web::test]
