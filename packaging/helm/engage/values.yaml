@@ -55,7 +55,8 @@ service:
   type: ClusterIP
   annotations: {}
 
-# The memory limit determines the default ledger limit. See docs/operating/sizing.md.
+# The memory limit determines the default ledger limit. In production, request as much memory as the limit.
+# See docs/operating/sizing.md.
 resources:
   requests: {cpu: "1", memory: 1Gi}
   limits: {memory: 4Gi}
