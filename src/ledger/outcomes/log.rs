@@ -247,6 +247,13 @@ impl OutcomeLog {
         self.open_bytes -= gone_bytes;
     }
 
+    /// Drops all segments but the newest, which [`OutcomeLog::restore_segment`] needs to validate the next one.
+    pub(crate) fn discard_older_segments(&mut self) {
+        while self.sealed.len() > 1 {
+            self.drop_oldest();
+        }
+    }
+
     fn drop_oldest(&mut self) {
         if let Some(oldest) = self.sealed.pop_front() {
             self.dropped += u64::from(oldest.count);

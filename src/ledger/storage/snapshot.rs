@@ -418,6 +418,16 @@ impl Restore {
         Ok(())
     }
 
+    /// Returns the incomplete ledger, so that the caller can move its outcomes off the heap between chunks.
+    pub(crate) fn ledger_mut(&mut self) -> &mut Ledger {
+        &mut self.ledger
+    }
+
+    /// Frees most outcomes that were decoded so far. The finished ledger must not be stored.
+    pub(crate) fn discard_outcomes(&mut self) {
+        self.ledger.outcomes.discard_older_segments();
+    }
+
     fn take_head<'a>(&mut self, chunk: &'a [u8]) -> Result<&'a [u8], SnapshotError> {
         let (version, _): (u16, _) = postcard::take_from_bytes(chunk).map_err(|_| SnapshotError::Damaged("missing format version"))?;
         if !(RELEASED_FORMAT..=SNAPSHOT_VERSION).contains(&version) {

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use openraft::EntryPayload;
 use tempfile::TempDir;
 
-use super::restore::empty_ledger;
+use super::restore::spilling_ledger;
 use crate::ledger::Ledger;
 use crate::ledger::model::ids::ShardId;
 use crate::shard::data_dir::identity::{Identity, IdentityFile};
@@ -177,7 +177,7 @@ impl DataDir {
         };
         let copy = tempfile::tempdir_in(scratch).and_then(|copy| copy_tree(&folder, copy.path()).map(|()| copy));
         let copy = copy.map_err(failed("making a temporary copy of"))?;
-        let ledger = Arc::new(empty_ledger());
+        let ledger = Arc::new(spilling_ledger(copy.path()));
         let (snapshots, meta) = SnapshotStore::open(shard, copy.path(), ledger.as_ref())?;
         let mut meta = meta.unwrap_or(SnapshotMeta { last_log_id: None, last_membership: Default::default() });
         if let Some(purged) = replica.purged.filter(|purged| Some(*purged) > meta.last_log_id) {
@@ -192,8 +192,8 @@ impl DataDir {
                     ledger.apply(data, Proposed::Elsewhere).map_err(failed("applying the log of"))?;
                 }
                 meta.last_log_id = Some(entry.log_id);
+                snapshots.persist_storage_effects().map_err(failed("applying the log of"))?;
             }
-            snapshots.persist_storage_effects().map_err(failed("applying the log of"))?;
         }
         let recovered = RecoveredShard {
             directory: self.path.clone(),

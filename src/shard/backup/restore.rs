@@ -24,8 +24,9 @@ use crate::shard::files;
 use crate::shard::responses::ResponseStore;
 use crate::shard::snapshot::format::{self, ReadError};
 use crate::shard::snapshot::store::{RESPONSES_FOLDER, SnapshotStore};
-use crate::shard::state::content::{Content, DetachedState, Proposed};
-use crate::shard::state::ledger_cell::LedgerCell;
+use crate::shard::state::content::{Content, DetachedState, Proposed, Rebuild};
+use crate::shard::state::ledger_cell::{LedgerCell, rebuild_for_verification};
+use crate::shard::state::spill::OutcomeFiles;
 use crate::shard::types::{Batch, Data, LogId, Membership, Node, SnapshotMeta};
 use crate::util::rng::rng;
 
@@ -143,7 +144,7 @@ pub fn check_for(path: &Path, shard_count: u16, done: impl FnMut(u16)) -> Result
 /// # Errors
 /// The errors of [`check_for`].
 pub fn check_input(input: Input, shard_count: Option<u16>, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
-    read_shards(input, |header| shard_count.map_or(Ok(()), |shard_count| check_shard_count(header, shard_count)), verify_responses, done)
+    read_shards(input, shard_count, rebuild_for_verification, verify_responses, done)
 }
 
 /// Restores a backup into a directory that contains no node data. Calls `done` with the number of shards restored so
@@ -188,7 +189,7 @@ pub fn restore_input(input: Input, node: &NewNode<'_>, done: impl FnMut(u16)) ->
             installed => Ok(installed),
         }
     };
-    let summary = read_shards(input, |header| check_shard_count(header, node.shard_count), take, done)?;
+    let summary = read_shards(input, Some(node.shard_count), || spilling_ledger(node.data_dir).rebuild(), take, done)?;
     for (commands, shard) in campaigns.commands().zip(0..).filter(|(commands, _)| !commands.is_empty()) {
         apply(&unfinished, ShardId(shard), commands)?;
     }
@@ -213,7 +214,12 @@ fn check_shard_count(header: &BackupHeader, configured: u16) -> Result<(), Resto
     if header.shards == configured { Ok(()) } else { Err(RestoreError::ShardCount { stored: header.shards, configured }) }
 }
 
-pub(super) fn empty_ledger() -> LedgerCell {
+/// Returns an empty ledger that spills its outcomes to `folder`.
+pub(super) fn spilling_ledger(folder: &Path) -> LedgerCell {
+    empty_ledger().spilling_to(Some(OutcomeFiles::in_folder(folder.to_owned())))
+}
+
+fn empty_ledger() -> LedgerCell {
     LedgerCell::new(Arc::new(watch::channel(0).0))
 }
 
@@ -233,20 +239,20 @@ fn failed(what: &'static str, path: &Path) -> impl Fn(io::Error) -> ShardError +
 /// Reads the shards one at a time, so that only one is in memory.
 fn read_shards(
     input: Input,
-    check_shard_count: impl FnOnce(&BackupHeader) -> Result<(), RestoreError>,
+    shard_count: Option<u16>,
+    rebuild: impl Fn() -> Box<dyn Rebuild>,
     mut take: impl FnMut(ShardId, Ledger, &mut dyn Read) -> SectionResult,
     mut done: impl FnMut(u16),
 ) -> Result<Summary, RestoreError> {
     let Input { name, bytes } = input;
     let of_file = |error| RestoreError::File { path: name.clone(), error };
     let (mut reader, header) = BackupReader::begin(bytes).map_err(of_file)?;
-    check_shard_count(&header)?;
+    shard_count.map_or(Ok(()), |shard_count| check_shard_count(&header, shard_count))?;
     let mut summary = Summary { users: 0, buffered_deliveries: 0, header };
     for shard in (0..summary.header.shards).map(ShardId) {
         let unreadable = |reason: String| RestoreError::Shard { path: name.clone(), shard, reason };
         let mut input = reader.shard();
-        let (_, state) =
-            format::read_before_section(&mut input, shard, empty_ledger().rebuild()).map_err(|error| unreadable(error.to_string()))?;
+        let (_, state) = format::read_before_section(&mut input, shard, rebuild()).map_err(|error| unreadable(error.to_string()))?;
         let DetachedState::Ledger(ledger) = state else { return Err(unreadable("snapshot does not contain a ledger".to_owned())) };
         summary.users += ledger.counts().users;
         summary.buffered_deliveries += ledger.counts().buffered_deliveries;
@@ -268,7 +274,7 @@ fn save(folder: &Path, shard: ShardId, view: &View, node: &NewNode<'_>) -> Resul
 
 /// Applies commands to a shard that [`save`] has stored.
 fn apply(folder: &Path, shard: ShardId, mut commands: Vec<Command>) -> Result<(), ShardError> {
-    let (folder, ledger) = (folder.join(shard.0.to_string()), Arc::new(empty_ledger()));
+    let (folder, ledger) = (folder.join(shard.0.to_string()), Arc::new(spilling_ledger(folder)));
     let (store, meta) = SnapshotStore::open(shard, &folder, ledger.as_ref())?;
     let store = store.with_responses(Arc::clone(&ledger), Arc::new(Erasures::open(None)))?;
     let (at, version) = ledger.read(|ledger| (ledger.now(), ledger.settings().version));

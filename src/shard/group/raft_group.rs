@@ -36,6 +36,7 @@ use crate::shard::runtime;
 use crate::shard::snapshot::store::SnapshotStore;
 use crate::shard::state::content::Content;
 use crate::shard::state::ledger_cell::LedgerCell;
+use crate::shard::state::spill::OutcomeFiles;
 use crate::shard::types::{Metrics, Node, SnapshotMeta, TypeConfig, Vote, group_name};
 use crate::telemetry::names;
 use crate::util::blocking;
@@ -55,6 +56,10 @@ pub struct Common {
     pub ownership_changed: Arc<watch::Sender<u64>>,
     pub advances: NodeAdvances,
     pub commit_clock: Arc<CommitClock>,
+    /// `None` with in-memory storage or a simulated disk.
+    pub outcome_files: Option<Arc<OutcomeFiles>>,
+    /// A group holds a permit while it loads its snapshot and replays its log.
+    pub load_turns: Semaphore,
     pub snapshot_turns: Arc<Semaphore>,
     pub version_mismatch_log: Arc<LogThrottle>,
     pub erasures: Arc<Erasures>,
@@ -161,6 +166,7 @@ impl RaftGroup {
         common: &Arc<Common>,
     ) -> Result<(RaftGroup, watch::Receiver<Option<u64>>), ShardError> {
         let failed = |reason: String| ShardError::Raft { shard: id, reason };
+        let _turn = common.load_turns.acquire().await.map_err(|_| ShardError::Stopped)?;
         let opening = common.clone();
         let content = state.content();
         let opened = blocking::run(move || Opened::open(id, &state, source, &opening)).await;

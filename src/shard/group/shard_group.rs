@@ -64,7 +64,7 @@ pub struct Owned {
 
 impl Group {
     pub async fn start(shard: ShardId, start_state: StartState, common: Arc<Common>) -> Result<Group, ShardError> {
-        let ledger = || Arc::new(LedgerCell::new(common.outcomes_changed.clone()));
+        let ledger = || Arc::new(LedgerCell::new(common.outcomes_changed.clone()).spilling_to(common.outcome_files.clone()));
         let source = if let StartState::Emptied(emptied) = start_state { Source::Emptied(emptied) } else { Source::Stored };
         let error = match Group::run(shard, ledger(), source, &common).await {
             Err(error) if matches!(start_state, StartState::MayBeDamaged) => error,

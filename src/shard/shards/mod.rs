@@ -48,6 +48,7 @@ use super::group::raft_group::{Common, raft_config};
 use super::group::shard_group::{Group, StartState};
 use super::hash;
 use super::state::replicated::Replicated;
+use super::state::spill::OutcomeFiles;
 use super::types::group_name;
 use crate::interfaces::peers::{NodeId, Peers, Serve};
 use crate::interfaces::{Done, EffectSink, Propose, ProposeError};
@@ -59,6 +60,9 @@ use crate::ledger::{Command, Ledger};
 use crate::util::blocking;
 use crate::util::clock;
 use crate::util::overload::Overload;
+
+/// The number of groups that load their state concurrently. Each needs up to about 16 MiB of buffers.
+const LOADS_MAX: usize = 8;
 
 /// The dependencies of [`Shards`].
 pub struct ShardPorts {
@@ -330,6 +334,8 @@ async fn open(config: ShardsConfig, home: &Home, ports: ShardPorts, identity: &I
         effects,
         outcomes_changed: Arc::new(outcomes_sender),
         ownership_changed: Arc::new(ownership_sender),
+        outcome_files: home.spill_folder().map(OutcomeFiles::in_folder),
+        load_turns: Semaphore::new(LOADS_MAX),
         snapshot_turns: Arc::new(Semaphore::new(1)),
         version_mismatch_log: Arc::default(),
         erasures: Arc::new(Erasures::open(config.data_dir.as_deref())),
@@ -386,14 +392,13 @@ fn assemble(opened: OpenedGroups, home: Home, identity: Identity, runtime: Handl
         home,
     };
     let shards = Arc::new(shards);
-    if let Some(folder) = shards.home.spill_folder() {
-        tokio::spawn(upkeep::spill_all(Arc::downgrade(&shards.groups), folder));
+    if shards.common.outcome_files.is_some() {
+        tokio::spawn(upkeep::spill_all(Arc::downgrade(&shards.groups)));
     }
     tokio::spawn(upkeep::tidy_all(Arc::downgrade(&shards.groups)));
     let erase_within = Duration::from_millis(shards.common.config.tuning.erase_within_ms);
     tokio::spawn(rewrite::report_age(Arc::downgrade(&shards.common.erasures), erase_within));
-    let spill_folder = shards.home.spill_folder();
-    tokio::spawn(rewrite::rewrite_when_due(Arc::downgrade(&shards.groups), Arc::downgrade(&shards.common), erase_within, spill_folder));
+    tokio::spawn(rewrite::rewrite_when_due(Arc::downgrade(&shards.groups), Arc::downgrade(&shards.common), erase_within));
     if shards.common.config.data_dir.is_some() {
         let every = Some(shards.common.config.tuning.scrub_every_ms).filter(|ms| *ms > 0).map(Duration::from_millis);
         let scrubbing = every.map(|every| tokio::spawn(scrub::scrub_all(Arc::downgrade(&shards.groups), every)));

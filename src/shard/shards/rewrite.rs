@@ -1,7 +1,6 @@
 //! Removes the data of erased users from this node's files.
 
 use std::io;
-use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -16,7 +15,6 @@ use crate::shard::files::blocking;
 use crate::shard::group::groups::Groups;
 use crate::shard::group::raft_group::Common;
 use crate::shard::log::committer::Request;
-use crate::shard::state::spill;
 use crate::telemetry::names;
 use crate::util::clock;
 use crate::util::rng::rng;
@@ -42,7 +40,7 @@ pub(super) async fn report_age(erasures: Weak<Erasures>, erase_within: Duration)
 }
 
 /// Rewrites the node's files whenever that is due, until the groups are dropped.
-pub(super) async fn rewrite_when_due(groups: Weak<Groups>, common: Weak<Common>, erase_within: Duration, spill_folder: Option<PathBuf>) {
+pub(super) async fn rewrite_when_due(groups: Weak<Groups>, common: Weak<Common>, erase_within: Duration) {
     let delay = erase_within.mul_f64(rng().random_range(DELAY_FRACTION));
     let mut not_before = clock::monotonic();
     loop {
@@ -51,7 +49,7 @@ pub(super) async fn rewrite_when_due(groups: Weak<Groups>, common: Weak<Common>,
         let age = pending.map_or(Duration::ZERO, |pending| started.saturating_duration_since(pending.since));
         if let Some(Pending { count, .. }) = pending.filter(|pending| (pending.is_inherited || age >= delay) && started >= not_before) {
             let erasures = common.erasures.clone();
-            let result = match rewrite_files(&groups, &common, spill_folder.clone()).await {
+            let result = match rewrite_files(&groups, &common).await {
                 Ok(()) => blocking(move || erasures.finish(count, started)).await,
                 failed => failed,
             };
@@ -69,7 +67,7 @@ pub(super) async fn rewrite_when_due(groups: Weak<Groups>, common: Weak<Common>,
     }
 }
 
-async fn rewrite_files(groups: &Groups, common: &Common, spill_folder: Option<PathBuf>) -> io::Result<()> {
+async fn rewrite_files(groups: &Groups, common: &Common) -> io::Result<()> {
     let targets: Vec<_> = groups.iter().map(|group| (group.core.machine.applied_index(), group)).collect();
     for (index, group) in &targets {
         group.core.snapshot_through(*index).await?;
@@ -86,9 +84,8 @@ async fn rewrite_files(groups: &Groups, common: &Common, spill_folder: Option<Pa
     // A damaged store fails, and must not delay the others.
     let mut result = Ok(());
     for (_, group) in targets {
-        let (store, ledger, folder) = (Arc::clone(&group.responses), Arc::clone(&group.ledger), spill_folder.clone());
-        result = result
-            .and(blocking(move || store.rewrite().and_then(|()| folder.map_or(Ok(()), |folder| spill::rewrite(&ledger, &folder)))).await);
+        let (store, ledger) = (Arc::clone(&group.responses), Arc::clone(&group.ledger));
+        result = result.and(blocking(move || store.rewrite().and_then(|()| ledger.rewrite_outcome_files())).await);
     }
     result
 }

@@ -1,15 +1,13 @@
 //! Background tasks that move data from memory to files, one shard at a time.
 
 use std::io;
-use std::path::PathBuf;
 use std::sync::Weak;
 use std::time::Duration;
 
-use tracing::{error, info, warn};
+use tracing::{error, warn};
 
 use crate::shard::files::blocking;
 use crate::shard::group::groups::Groups;
-use crate::shard::state::spill::spill;
 
 const TIDY_INTERVAL: Duration = Duration::from_secs(1);
 const SPILL_INTERVAL: Duration = Duration::from_secs(2);
@@ -32,24 +30,14 @@ pub(crate) async fn tidy_all(groups: Weak<Groups>) {
 }
 
 /// Periodically spills the outcomes of all shards until the groups are dropped.
-pub(crate) async fn spill_all(groups: Weak<Groups>, folder: PathBuf) {
-    let mut has_failed = false;
+pub(crate) async fn spill_all(groups: Weak<Groups>) {
     loop {
         tokio::time::sleep(SPILL_INTERVAL).await;
         let Some(groups) = groups.upgrade() else { return };
         for group in groups.iter() {
-            let (ledger, folder) = (group.ledger.clone(), folder.clone());
-            match blocking(move || spill(&ledger, &folder)).await {
-                Ok(true) if has_failed => {
-                    has_failed = false;
-                    info!("spilling outcomes to disk resumed");
-                }
-                // Log only the first failure, because every pass retries.
-                Err(error) if !has_failed => {
-                    has_failed = true;
-                    warn!(%error, "cannot spill outcomes to disk; keeping them in memory; hint: check the free space in data_dir");
-                }
-                Ok(_) | Err(_) => {}
+            let ledger = group.ledger.clone();
+            if let Err(error) = crate::util::blocking::run(move || ledger.spill()).await {
+                warn!(shard = group.shard().0, %error, "spilling outcomes was interrupted");
             }
         }
     }

@@ -119,10 +119,14 @@ impl SnapshotStore {
         self.responses().is_some_and(|responses| responses.ledger.has_storage_effects())
     }
 
-    /// Applies the ledger's response changes, and schedules a rewrite of the files if it has erased a user.
+    /// Applies the ledger's response changes, spills its overdue outcomes, and schedules a rewrite of the files if it
+    /// has erased a user.
     pub fn persist_storage_effects(&self) -> io::Result<()> {
         let Some(responses) = self.responses() else { return Ok(()) };
         responses.catch_up().map_err(|source| self.write_failed(source))?;
+        while responses.ledger.is_spill_overdue() {
+            responses.ledger.spill();
+        }
         if responses.ledger.take_erasure() { self.record_erasure() } else { Ok(()) }
     }
 

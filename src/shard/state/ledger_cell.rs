@@ -6,15 +6,14 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard};
 use std::{io, mem};
 
-use bytes::Bytes;
 use metrics::{Counter, counter};
 use tokio::sync::watch;
 use tracing::warn;
 
 use super::content::{Content, DetachedState, Frozen, Proposed, Rebuild};
+use super::spill::{self, OutcomeFiles};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
-use crate::ledger::outcomes::log::Spillable;
 use crate::ledger::outcomes::outcome::OutcomeKind;
 use crate::ledger::responses::{ResponseChange, StorageEffects};
 use crate::ledger::storage::snapshot::{Restore, View};
@@ -46,6 +45,8 @@ pub struct LedgerCell {
     response_changes: Mutex<Vec<(u64, ResponseChange)>>,
     /// Whether a user was erased since the last call to [`LedgerCell::take_erasure`].
     has_erased: AtomicBool,
+    /// `None` keeps all outcomes on the heap.
+    outcome_files: Option<Arc<OutcomeFiles>>,
 }
 
 /// Shared by all shards, which tend to evict at the same time.
@@ -64,7 +65,13 @@ impl LedgerCell {
             outcome_counters: OutcomeKind::ALL.map(|what| counter!(names::OUTCOMES_TOTAL, "outcome" => what.as_str())),
             response_changes: Mutex::default(),
             has_erased: AtomicBool::new(false),
+            outcome_files: None,
         }
+    }
+
+    /// Makes the ledger spill its outcomes, including those of the snapshots that it loads.
+    pub fn spilling_to(self, outcome_files: Option<Arc<OutcomeFiles>>) -> LedgerCell {
+        LedgerCell { outcome_files, ..self }
     }
 
     /// Calls `read` with the ledger locked.
@@ -82,14 +89,31 @@ impl LedgerCell {
         self.ledger.lock().ok().map(|ledger| ledger.settings().version)
     }
 
-    /// See [`Ledger::outcomes_spilled`].
-    pub fn outcomes_spilled(&self, copies: Vec<(Spillable, Bytes)>) {
+    /// Moves outcomes from the heap to a file, if enough have accumulated. Blocks.
+    pub fn spill(&self) {
+        let Some(files) = &self.outcome_files else { return };
+        let copies = files.copy_or_warn(self.read(spill::due_segments));
         self.ledger().outcomes_spilled(copies);
     }
 
-    /// Whether there are response changes or an erasure to persist.
+    /// See [`OutcomeFiles::is_overdue`].
+    pub fn is_spill_overdue(&self) -> bool {
+        self.outcome_files.as_ref().is_some_and(|files| files.is_overdue(&self.ledger()))
+    }
+
+    /// Copies all spilled outcomes to a new file. This frees the old files, which may still hold outcomes that were
+    /// replaced when a user was erased. Blocks.
+    pub fn rewrite_outcome_files(&self) -> io::Result<()> {
+        let in_files = self.read(|ledger| ledger.outcomes().in_files());
+        let Some(files) = self.outcome_files.as_ref().filter(|_| !in_files.is_empty()) else { return Ok(()) };
+        let copies = files.copy(in_files)?;
+        self.ledger().outcomes_spilled(copies);
+        Ok(())
+    }
+
+    /// Whether there are response changes, an erasure or overdue outcomes to write.
     pub fn has_storage_effects(&self) -> bool {
-        self.has_erased.load(Ordering::Acquire) || !self.response_changes().is_empty()
+        self.has_erased.load(Ordering::Acquire) || !self.response_changes().is_empty() || self.is_spill_overdue()
     }
 
     /// Returns the response changes since the last call, each with its number.
@@ -206,6 +230,8 @@ impl Content for LedgerCell {
             report_reduction(losses.reduced);
         }
         self.update_cache(&ledger);
+        #[cfg(test)]
+        spill::testing::record_heap_peak(&ledger);
         Ok(Replies::Applied(applied))
     }
 
@@ -221,7 +247,8 @@ impl Content for LedgerCell {
     }
 
     fn rebuild(&self) -> Box<dyn Rebuild> {
-        Box::new(Rebuilding(Restore::default()))
+        let outcomes = self.outcome_files.clone().map_or(LoadedOutcomes::Keep, LoadedOutcomes::Spill);
+        Box::new(Rebuilding { restore: Restore::default(), outcomes })
     }
 
     fn replace(&self, state: DetachedState) -> io::Result<DetachedState> {
@@ -245,14 +272,121 @@ impl Frozen for View {
     }
 }
 
-struct Rebuilding(Restore);
+/// Returns a builder that validates a whole snapshot, but drops most of its outcomes. It needs no writable folder.
+pub fn rebuild_for_verification() -> Box<dyn Rebuild> {
+    Box::new(Rebuilding { restore: Restore::default(), outcomes: LoadedOutcomes::Discard })
+}
+
+struct Rebuilding {
+    restore: Restore,
+    outcomes: LoadedOutcomes,
+}
+
+/// The handling of outcomes after each chunk. A shard's outcomes may be larger than the node's memory.
+enum LoadedOutcomes {
+    Keep,
+    Spill(Arc<OutcomeFiles>),
+    Discard,
+}
 
 impl Rebuild for Rebuilding {
     fn push(&mut self, chunk: &[u8]) -> Result<(), ReadError> {
-        Ok(self.0.push(chunk)?)
+        self.restore.push(chunk)?;
+        let ledger = self.restore.ledger_mut();
+        #[cfg(test)]
+        spill::testing::record_heap_peak(ledger);
+        match &self.outcomes {
+            LoadedOutcomes::Spill(files) if files.is_overdue(ledger) => {
+                ledger.outcomes_spilled(files.copy_or_warn(spill::due_segments(ledger)));
+            }
+            LoadedOutcomes::Discard => self.restore.discard_outcomes(),
+            LoadedOutcomes::Keep | LoadedOutcomes::Spill(_) => {}
+        }
+        Ok(())
     }
 
     fn finish(self: Box<Self>) -> Result<DetachedState, ReadError> {
-        Ok(DetachedState::Ledger(Box::new(self.0.finish()?)))
+        Ok(DetachedState::Ledger(Box::new(self.restore.finish()?)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+    use crate::ledger::model::ids::{EngagementId, UserId};
+    use crate::ledger::model::limits::Settings;
+    use crate::ledger::outcomes::outcome::{NoticeOutcome, Outcome};
+
+    fn user(number: u64) -> UserId {
+        // Long, distinct IDs keep the outcomes from compressing too well.
+        UserId::parse(&format!("{:016x}{:016x}", number.wrapping_mul(0x9e37_79b9_7f4a_7c15), !number.wrapping_mul(0xbf58_476d_1ce4_e5b9)))
+            .unwrap()
+    }
+
+    fn apply(cell: &LedgerCell, commands: Vec<Command>) {
+        cell.apply(Data::Commands(Batch { at: LedgerTime(1_000), commands: Arc::new(commands) }), Proposed::Elsewhere).unwrap();
+    }
+
+    fn outcomes(cell: &LedgerCell) -> Vec<(u64, Outcome)> {
+        cell.read(|ledger| ledger.outcomes().after(0, usize::MAX)).unwrap()
+    }
+
+    fn notice(number: u64) -> Command {
+        Command::Notice { user: user(number), id: EngagementId::parse("hello").unwrap(), device: None, outcome: NoticeOutcome::Sent }
+    }
+
+    fn spilling_cell(folder: &Path) -> LedgerCell {
+        let cell = LedgerCell::new(Arc::new(watch::Sender::new(0))).spilling_to(Some(OutcomeFiles::in_folder(folder.to_owned())));
+        apply(&cell, vec![Command::take_over(Settings { version: Version::NEWEST, ..Settings::default() })]);
+        cell
+    }
+
+    fn heap_bytes(cell: &LedgerCell) -> u64 {
+        cell.read(|ledger| ledger.outcomes().packed_bytes().0)
+    }
+
+    #[test]
+    fn failed_spill_keeps_outcomes_until_the_next_pass() {
+        let parent = tempfile::tempdir().unwrap();
+        let folder = parent.path().join("missing");
+        let cell = spilling_cell(&folder);
+        apply(&cell, (0..50_000).map(notice).collect());
+        assert!(cell.is_spill_overdue());
+        let before = heap_bytes(&cell);
+        let mut rebuild = cell.rebuild();
+        cell.freeze().chunks().for_each(|chunk| rebuild.push(&chunk).unwrap());
+        cell.replace(rebuild.finish().unwrap()).unwrap();
+        assert_eq!(heap_bytes(&cell), before);
+        assert!(!cell.is_spill_overdue(), "an apply must not retry");
+
+        std::fs::create_dir(&folder).unwrap();
+        cell.spill();
+        assert_eq!(heap_bytes(&cell), 0);
+    }
+
+    #[test]
+    fn spilled_outcomes_can_be_read_and_erased() {
+        let folder = tempfile::tempdir().unwrap();
+        let cell = spilling_cell(folder.path());
+        apply(&cell, (0..2_000).map(notice).collect());
+        cell.spill();
+        assert!(heap_bytes(&cell) > 0, "too few outcomes to spill");
+        apply(&cell, (2_000..20_000).map(notice).collect());
+        let before = outcomes(&cell);
+        let spillable_before = cell.read(|ledger| ledger.outcomes().spillable(u64::MAX));
+        cell.spill();
+        assert_eq!(heap_bytes(&cell), 0);
+        assert_eq!(outcomes(&cell), before);
+        assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 0, "spill files must be unnamed");
+
+        apply(&cell, vec![Command::Forget { user: user(7) }]);
+        let is_known = |cell: &LedgerCell| outcomes(cell).iter().any(|(_, outcome)| outcome.user == user(7));
+        assert!(!is_known(&cell));
+        // Complete a spill that started before the user was erased.
+        let copies = spillable_before.into_iter().map(|outcomes| (outcomes.clone(), outcomes.packed)).collect();
+        cell.ledger().outcomes_spilled(copies);
+        assert!(!is_known(&cell));
     }
 }

@@ -40,7 +40,7 @@ async fn fill(shards: &Shards) -> Vec<String> {
 }
 
 /// Writes a backup file the way the CLI does.
-async fn back_up(shards: &Shards, folder: &Path) -> PathBuf {
+pub async fn back_up(shards: &Shards, folder: &Path) -> PathBuf {
     let path = folder.join("backup");
     let header = BackupHeader { cluster_id: shards.cluster_id().to_owned(), shards: shards.shard_count(), made_at_ms: 7 };
     let mut writer = Writer::begin(std::fs::File::create(&path).unwrap(), &header).unwrap();
@@ -55,7 +55,7 @@ async fn back_up(shards: &Shards, folder: &Path) -> PathBuf {
     path
 }
 
-fn new_node(data_dir: &Path) -> NewNode<'_> {
+pub fn new_node(data_dir: &Path) -> NewNode<'_> {
     NewNode { data_dir, shard_count: 2, name: "n1", new_note: |_, _, _| None }
 }
 

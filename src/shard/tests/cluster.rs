@@ -72,7 +72,7 @@ pub struct TestNode {
     pub shards: Arc<Shards>,
     pub recorder: Arc<EffectRecorder>,
     pub words: Arc<Strings>,
-    config: ShardsConfig,
+    pub config: ShardsConfig,
 }
 
 impl TestNode {

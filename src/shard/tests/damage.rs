@@ -167,6 +167,8 @@ async fn disk_failure_stops_the_group_without_committing() {
         disk: Some(LogDisk { store, committer: committer.clone() }),
         effects: Arc::new(EffectLog::default()),
         outcomes_changed: Arc::new(watch::channel(0).0),
+        outcome_files: None,
+        load_turns: Semaphore::new(1),
         snapshot_turns: Arc::new(Semaphore::new(1)),
         config,
     };

@@ -33,3 +33,4 @@ mod races;
 mod formats;
 mod meta;
 mod backups;
+mod outcome_memory;

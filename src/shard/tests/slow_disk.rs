@@ -103,6 +103,8 @@ impl Held {
             disk: Some(LogDisk { store: store.clone(), committer: committer.clone() }),
             effects: Arc::new(EffectLog::default()),
             outcomes_changed: Arc::new(watch::channel(0).0),
+            outcome_files: None,
+            load_turns: Semaphore::new(1),
             snapshot_turns: Arc::new(Semaphore::new(1)),
             config,
         });

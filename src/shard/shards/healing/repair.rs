@@ -35,8 +35,7 @@ use crate::shard::replication::snapshot_sender::SnapshotSender;
 use crate::shard::replication::wire::{self, CopyRequest, GroupRejection, Kind};
 use crate::shard::shards::Shards;
 use crate::shard::snapshot::store::SnapshotStore;
-use crate::shard::state::content::Content as _;
-use crate::shard::state::ledger_cell::LedgerCell;
+use crate::shard::state::ledger_cell::{LedgerCell, rebuild_for_verification};
 use crate::shard::types::{LogId, Vote};
 use crate::util::rng::rng;
 
@@ -128,7 +127,7 @@ fn stage(shard: ShardId, staging: &Path, copy: ReceivedCopy, erasures: Arc<Erasu
     files::remove_folder(staging)?;
     let ledger = Arc::new(LedgerCell::new(Arc::new(watch::Sender::new(0))));
     let store = SnapshotStore::open(shard, staging, ledger.as_ref())?.0.with_responses(Arc::clone(&ledger), erasures)?;
-    store.install(&copy.meta, copy.data, ledger.rebuild()).map(drop).map_err(io::Error::other)
+    store.install(&copy.meta, copy.data, rebuild_for_verification()).map(drop).map_err(io::Error::other)
 }
 
 /// Stops the group, replaces its folder with the staged copy, which ends at the entry `last`, and starts a new group.
