@@ -39,6 +39,9 @@ const LONGEST_PAUSE: Duration = Duration::from_millis(250);
 const IDS_MAX: usize = 16;
 /// Poll interval for outcomes of shards without a local replica.
 const OUTCOMES_TICK: Duration = Duration::from_millis(250);
+/// Additional time for a page of outcomes to cross a narrow link. The owner still responds within the call's timeout,
+/// and a broken link or a new owner ends the wait.
+const PAGE_TRANSFER_MAX: Duration = Duration::from_secs(60);
 
 /// The inputs of [`Router::new`].
 pub struct RouterParts {
@@ -160,7 +163,9 @@ impl Router {
                 }
                 Some(owner) => {
                     // Encoded for each attempt, because the encoding may depend on the owner's version.
-                    let body = format::encode(&Call::new(build_request(), self.parts.timeout));
+                    let request = build_request();
+                    let deadline = if matches!(request, OwnerRequest::Outcomes { .. }) { deadline + PAGE_TRANSFER_MAX } else { deadline };
+                    let body = format::encode(&Call::new(request, self.parts.timeout));
                     self.send_to_owner(shard, owner, body, deadline).await.and_then(|response| extract(response).ok_or(CallError::Unknown))
                 }
             };
