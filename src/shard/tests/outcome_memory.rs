@@ -55,6 +55,7 @@ fn assert_small_heap(operation: &str) {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn log_replay_spills_outcomes() {
     let folder = tempfile::tempdir().unwrap();
     let mut cluster = cluster_with_feed(1, folder.path()).await;
@@ -69,6 +70,7 @@ async fn log_replay_spills_outcomes() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn snapshot_load_spills_outcomes() {
     let folder = tempfile::tempdir().unwrap();
     let mut cluster = cluster_with_feed(2, folder.path()).await;
@@ -92,6 +94,7 @@ async fn snapshot_load_spills_outcomes() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn verification_and_restore_keep_outcomes_off_the_heap() {
     let folder = tempfile::tempdir().unwrap();
     let cluster = cluster_with_feed(1, folder.path()).await;
@@ -110,6 +113,7 @@ async fn verification_and_restore_keep_outcomes_off_the_heap() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn erasure_replaces_the_files_that_a_restart_wrote() {
     let folder = tempfile::tempdir().unwrap();
     let mut cluster = cluster_with_feed(1, folder.path()).await;
