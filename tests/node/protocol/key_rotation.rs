@@ -122,6 +122,12 @@ async fn assert_rejected(node: &Node, token: &str, code: &str) -> Value {
     error
 }
 
+/// A node uses its first keys while it still writes their cache. Until that ends, an unknown key triggers no new fetch.
+async fn wait_for_first_fetch(node: &Node) {
+    let api = Api::with_key(node, None);
+    until("the first fetch has ended", || async { (api.metric("engage_jwks_keys").await > 0.0).then_some(()) }).await;
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn jwks_rotation_is_followed_and_cached_keys_survive_an_outage() {
     let (old, new, unknown) = (Key::new("2025"), Key::new("2026"), Key::new("stranger"));
@@ -133,6 +139,7 @@ async fn jwks_rotation_is_followed_and_cached_keys_survive_an_outage() {
         let error = assert_rejected(&node, &old.sign(&claims(&json!({claim: other}))), "unauthorized").await;
         assert!(error["message"].as_str().unwrap().contains("hint"), "{error}");
     }
+    wait_for_first_fetch(&node).await;
     // An unknown key ID triggers a fetch, and the client waits for it.
     provider.set_behavior(Behavior::Keys(vec![old.public(), new.public()]));
     assert_accepted(&node, &new.sign(&claims(&no_extra))).await;
@@ -152,6 +159,7 @@ async fn start_and_rotate(old: &Key, new: &Key, settings: impl FnOnce(Settings) 
     let provider = Provider::new(Behavior::Keys(vec![old.public()])).await;
     let node = Node::start(settings(provider.settings()));
     assert_accepted(&node, &old.sign(&claims(&json!({})))).await;
+    wait_for_first_fetch(&node).await;
     provider.set_behavior(Behavior::Keys(vec![old.public(), new.public()]));
     (provider, node)
 }
