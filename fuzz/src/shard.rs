@@ -31,11 +31,7 @@ pub mod state {
     pub mod content;
     pub mod replicated;
     pub mod ledger_cell;
-
-    pub mod machine {
-        /// The fuzz targets start no Raft group.
-        pub struct Machine;
-    }
+    pub mod spill;
 }
 #[path = "../../tests/fuzz/checks/shard.rs"]
 pub mod checks;
