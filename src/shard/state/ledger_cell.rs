@@ -70,7 +70,7 @@ impl LedgerCell {
     }
 
     /// Makes the ledger spill its outcomes, including those of the snapshots that it loads.
-    pub fn spilling_to(self, outcome_files: Option<Arc<OutcomeFiles>>) -> LedgerCell {
+    pub(crate) fn spilling_to(self, outcome_files: Option<Arc<OutcomeFiles>>) -> LedgerCell {
         LedgerCell { outcome_files, ..self }
     }
 
