@@ -117,6 +117,8 @@ pub struct Facts {
     pub is_down: bool,
     /// Number of outcome reads so far.
     pub outcome_reads: u64,
+    /// Number of outcomes that those reads returned.
+    pub outcomes_returned: usize,
     /// A command to apply to all shards right after the next campaign read.
     pub after_next_read: Option<Command>,
 }
@@ -234,7 +236,9 @@ impl Source for Presets {
             Query::Past { user, id } => Answer::Past(PastView { timeline: facts.timeline(user, id), ..facts.ledger.past(user).0 }),
             Query::Outcomes { shard, after, limit } => {
                 facts.outcome_reads += 1;
-                Answer::Outcomes(facts.logs[usize::from(shard.0)].after(*after, *limit))
+                let outcomes = facts.logs[usize::from(shard.0)].after(*after, *limit);
+                facts.outcomes_returned += outcomes.as_ref().map_or(0, Vec::len);
+                Answer::Outcomes(outcomes)
             }
             Query::OutcomesBeforeOldest(shard) => Answer::OutcomesBeforeOldest(facts.logs[usize::from(shard.0)].dropped),
             Query::FeedState(shard) => Answer::FeedState(self.users.feed_state(*shard, &facts.logs[usize::from(shard.0)])),

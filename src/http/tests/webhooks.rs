@@ -19,7 +19,8 @@ use crate::interfaces::Read as _;
 use crate::interfaces::calls::{CallError, Users};
 use crate::ledger::model::engagement::{Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, NoteName, ReaderName, ShardId, UserId};
-use crate::ledger::{Applied, Command};
+use crate::ledger::targeting::condition::Condition;
+use crate::ledger::{Applied, Command, Reply};
 use crate::protocol::api::cursor::Cursor;
 use crate::services::webhooks::{self, Hooks, HooksParts, Outgoing, Post, Received, Rights, Sealer, WebhookSpec};
 
@@ -140,6 +141,38 @@ fn spec(campaigns: &[&str]) -> WebhookSpec {
         format: None,
         condition: None,
         partial_after: None,
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn backlog_is_read_only_a_few_times() {
+    const OUTCOMES: usize = 3_000;
+    // A run is a number of consecutive outcomes from one shard. Long answers end a batch early.
+    for (run, answer_bytes, score_max) in [(1, 10, None), (700, 10, None), (30, 4_000, None), (1, 10, Some(8)), (30, 10, Some(0))] {
+        let node = node();
+        let (hooks, mut receiver) = hooks_of(&node);
+        // Saving a `match` sends a command, to check the rule version.
+        node.users.will_reply(Ok(Reply::NotYet));
+        let condition = score_max.map(|most| Condition::parse_filter(&format!(r#"{{"answer.nps":{{"$lte":{most}}}}}"#)).unwrap());
+        hooks.put(&crm(), WebhookSpec { condition, ..spec(&["nps"]) }, Rights::All).await.unwrap();
+        (0..OUTCOMES).for_each(|at| node.read.happened(["a", "bb", "ccc"][at / run % 3], "nps", at as u64));
+        node.read.change(|facts| {
+            for outcome in facts.logs.iter_mut().flat_map(|log| &mut log.retained) {
+                let data = serde_json::json!({"nps": outcome.at.0 % 10, "why": "x".repeat(answer_bytes)});
+                outcome.data = Some(Payload(data.to_string().into()));
+            }
+        });
+        let sending = tokio::spawn(Arc::clone(&hooks).run_maintenance());
+        let expected: Vec<u64> = (0..OUTCOMES as u64).filter(|at| score_max.is_none_or(|most| at % 10 <= most)).collect();
+        let mut sent = Vec::new();
+        while sent.len() < expected.len() {
+            let (outgoing, respond) = receiver.next().await;
+            sent.extend(outcomes_of(&outgoing).iter().map(|outcome| outcome["at"].as_u64().unwrap()));
+            respond.send(Received { status: 204, retry_after: None, cause: None }).unwrap();
+        }
+        sending.abort();
+        assert_eq!(sent, expected);
+        node.read.change(|facts| assert!(facts.outcomes_returned <= 4 * OUTCOMES, "{run}, {answer_bytes}: {}", facts.outcomes_returned));
     }
 }
 

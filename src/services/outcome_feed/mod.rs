@@ -3,6 +3,7 @@
 //! Start with [`pages::Feed`], which merges the outcome logs of all shards from a cursor. [`filter::Filter`] selects
 //! outcomes, and [`readers`] stores the positions of named readers in the cluster.
 
+mod buffers;
 pub mod filter;
 pub mod pages;
 pub mod readers;

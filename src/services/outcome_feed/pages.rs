@@ -2,12 +2,12 @@
 //!
 //! Each user is on one shard, so order is preserved per user. Order across shards depends on the leaders' clocks.
 
-use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::{join_all, try_join_all};
 
+use super::buffers::{BufferError, Buffers, CHUNK};
 use super::filter::Filter;
 use crate::interfaces::{Read, ReadError};
 use crate::ledger::model::ids::{ReaderName, ShardId};
@@ -17,8 +17,10 @@ use crate::protocol::api::cursor::Cursor;
 
 /// Delay between a notification and the next read. Outcomes arrive in bursts, and each read queries every shard.
 pub const READ_DELAY: Duration = Duration::from_millis(20);
-/// Outcomes per shard read. Equals the segment size.
-const CHUNK: usize = 1_024;
+/// A smaller read would cost about as much.
+const FIRST_READ_MIN: usize = 8;
+/// At the end of the feed, a read returns only the few new outcomes, so a higher limit wastes little.
+const LIVE_READ_MIN: usize = 128;
 /// Maximum outcomes scanned for one page.
 const SCANNED_MAX: usize = 100_000;
 /// Maximum attempts for a feed without a cursor when the oldest outcomes are dropped during a read.
@@ -35,6 +37,8 @@ pub struct Feed {
     is_fresh: bool,
     /// The position at which reading stops, if any.
     end: Option<Cursor>,
+    /// The number of outcomes per shard with which [`Feed::scan`] starts.
+    first_read: usize,
 }
 
 /// Outcomes in order, each with the cursor that follows it.
@@ -98,7 +102,7 @@ impl Feed {
         if known.contains(&false) {
             return Err(expired(read.as_ref(), &positions).await?);
         }
-        Ok(Feed { positions, last: cursor.shard(), is_fresh: false, end: None, read })
+        Ok(Feed { positions, last: cursor.shard(), is_fresh: false, end: None, first_read: FIRST_READ_MIN, read })
     }
 
     /// Opens the feed at the oldest retained outcomes.
@@ -107,7 +111,7 @@ impl Feed {
     /// [`ReadError`].
     pub async fn oldest(read: Arc<dyn Read>) -> Result<Feed, ReadError> {
         let positions = try_join_all((0..read.shard_count()).map(|shard| read.outcomes_before_oldest(ShardId(shard)))).await?;
-        Ok(Feed { read, positions, last: ShardId(0), is_fresh: true, end: None })
+        Ok(Feed { read, positions, last: ShardId(0), is_fresh: true, end: None, first_read: FIRST_READ_MIN })
     }
 
     /// Opens the feed after the newest outcomes.
@@ -116,7 +120,7 @@ impl Feed {
     /// [`ReadError`].
     pub async fn newest(read: Arc<dyn Read>) -> Result<Feed, ReadError> {
         let positions = states(read.as_ref()).await?.iter().map(|state| state.last).collect();
-        Ok(Feed { read, positions, last: ShardId(0), is_fresh: false, end: None })
+        Ok(Feed { read, positions, last: ShardId(0), is_fresh: false, end: None, first_read: FIRST_READ_MIN })
     }
 
     /// Opens the feed at a reader's stored position, or at the oldest retained outcomes if it has none.
@@ -131,7 +135,7 @@ impl Feed {
             return Err(expired(read.as_ref(), &positions).await?);
         }
         let is_fresh = states.iter().all(|state| state.reader(name).is_none());
-        Ok(Feed { read, positions, last: ShardId(0), is_fresh, end: None })
+        Ok(Feed { read, positions, last: ShardId(0), is_fresh, end: None, first_read: FIRST_READ_MIN })
     }
 
     /// Returns the cursor to resume from.
@@ -174,33 +178,18 @@ impl Feed {
     }
 
     async fn merge(&mut self, limit: usize, filter: &Filter) -> Result<Page, FeedError> {
-        let chunk = if filter.takes_all() { limit.min(CHUNK) } else { CHUNK };
-        let read = Arc::clone(&self.read);
-        let starts = (0u16..).map(ShardId).zip(self.positions.clone());
-        let end = |shard: ShardId| self.end.as_ref().map_or(u64::MAX, |end| end.positions()[usize::from(shard.0)]);
-        let buffers =
-            try_join_all(starts.map(|(shard, position)| ShardBuffer::open(read.as_ref(), shard, position, end(shard), chunk))).await;
-        let mut buffers = self.map_buffer_error(buffers).await?;
-        let mut positions = self.positions.clone();
-        let (mut outcomes, mut last) = (Vec::new(), None);
-        for _ in 0..SCANNED_MAX {
-            let ready =
-                buffers.iter().enumerate().filter_map(|(index, buffer)| buffer.waiting.front().map(|(_, outcome)| (outcome.at, index)));
-            let Some((_, index)) = ready.min().filter(|_| outcomes.len() < limit) else { break };
-            let shard = ShardId(u16::try_from(index).expect("shard IDs fit in 16 bits"));
-            let (sequence, outcome) = buffers[index].waiting.pop_front().expect("the selected lane is not empty");
-            positions[index] = sequence;
-            last = Some(shard);
-            if filter.takes(&outcome) {
-                outcomes.push((Cursor::new(shard, positions.clone()), outcome));
-            }
-            let refilled = buffers[index].refill(read.as_ref(), shard, chunk).await;
-            self.map_buffer_error(refilled).await?;
-        }
-        if let Some(last) = last {
-            (self.last, self.positions, self.is_fresh) = (last, positions, false);
-        }
-        Ok(Page { outcomes, has_more: buffers.iter().any(|buffer| !buffer.waiting.is_empty()) })
+        self.scan_with(if filter.takes_all() { limit } else { CHUNK }).await?.into_page(limit, filter).await
+    }
+
+    /// Starts a scan whose reads are sized by the previous page. This suits a reader that takes many short pages.
+    pub(crate) async fn scan(&mut self) -> Result<Scan<'_>, FeedError> {
+        self.scan_with(self.first_read).await
+    }
+
+    async fn scan_with(&mut self, first_read: usize) -> Result<Scan<'_>, FeedError> {
+        let buffers = Buffers::open(self.read.as_ref(), &self.positions, self.end.as_ref(), first_read).await;
+        let buffers = self.map_buffer_error(buffers).await?;
+        Ok(Scan { buffers, positions: self.positions.clone(), last: self.last, scanned: 0, feed: self })
     }
 
     /// Converts a buffer error to a [`FeedError`], counting the lost outcomes if the cursor expired.
@@ -210,6 +199,60 @@ impl Feed {
             Err(BufferError::Read(error)) => Err(error.into()),
             Err(BufferError::Expired) => Err(expired(self.read.as_ref(), &self.positions).await?),
         }
+    }
+}
+
+/// The reading of one page. The feed moves only when the scan is finished. Unused outcomes are then dropped, because an
+/// erasure could not reach them.
+pub(crate) struct Scan<'a> {
+    feed: &'a mut Feed,
+    buffers: Buffers,
+    positions: Vec<u64>,
+    last: ShardId,
+    scanned: usize,
+}
+
+impl Scan<'_> {
+    /// Returns the next matching outcome, or `None` at the end of the feed or the scan limit.
+    pub async fn next(&mut self, filter: &Filter) -> Result<Option<(Cursor, Outcome)>, FeedError> {
+        while self.scanned < SCANNED_MAX {
+            let oldest = self.buffers.pop_oldest(self.feed.read.as_ref()).await;
+            let Some((shard, sequence, outcome)) = self.feed.map_buffer_error(oldest).await? else { break };
+            self.positions[usize::from(shard.0)] = sequence;
+            self.last = shard;
+            self.scanned += 1;
+            if filter.takes(&outcome) {
+                return Ok(Some((Cursor::new(shard, self.positions.clone()), outcome)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Iterates over the outcomes that have been read ahead.
+    pub fn upcoming(&self) -> impl Iterator<Item = &Outcome> {
+        self.buffers.iter()
+    }
+
+    /// Finishes the scan with up to `limit` matching outcomes.
+    pub async fn into_page(mut self, limit: usize, filter: &Filter) -> Result<Page, FeedError> {
+        let mut outcomes = Vec::new();
+        while outcomes.len() < limit
+            && let Some(next) = self.next(filter).await?
+        {
+            outcomes.push(next);
+        }
+        Ok(self.finish(outcomes))
+    }
+
+    /// Moves the feed past everything that was scanned.
+    pub fn finish(self, outcomes: Vec<(Cursor, Outcome)>) -> Page {
+        let has_more = self.buffers.iter().next().is_some();
+        // Twice a shard's average share usually avoids a second read.
+        self.feed.first_read = (2 * self.scanned / self.positions.len()).max(if has_more { FIRST_READ_MIN } else { LIVE_READ_MIN });
+        self.feed.positions = self.positions;
+        self.feed.last = self.last;
+        self.feed.is_fresh &= self.scanned == 0;
+        Page { outcomes, has_more }
     }
 }
 
@@ -226,55 +269,6 @@ async fn expired(read: &dyn Read, positions: &[u64]) -> Result<FeedError, ReadEr
     let retained = retained.iter().copied().chain(std::iter::repeat(0));
     let oldest = states.iter().zip(retained).map(|(state, position)| state.before_oldest.max(position)).collect();
     Ok(FeedError::Expired(Box::new(Expired { oldest: Cursor::new(ShardId(0), oldest), gone })))
-}
-
-enum BufferError {
-    Read(ReadError),
-    Expired,
-}
-
-impl From<ReadError> for BufferError {
-    fn from(error: ReadError) -> BufferError {
-        BufferError::Read(error)
-    }
-}
-
-/// Outcomes buffered from one shard.
-struct ShardBuffer {
-    /// The sequence number of the last outcome fetched.
-    fetched: u64,
-    /// The last sequence number to fetch.
-    end: u64,
-    waiting: VecDeque<(u64, Outcome)>,
-    /// Whether the last fetch reached the end.
-    is_drained: bool,
-}
-
-impl ShardBuffer {
-    async fn open(read: &dyn Read, shard: ShardId, position: u64, end: u64, chunk: usize) -> Result<ShardBuffer, BufferError> {
-        let mut buffer = ShardBuffer { fetched: position, end, waiting: VecDeque::new(), is_drained: false };
-        buffer.refill(read, shard, chunk).await?;
-        Ok(buffer)
-    }
-
-    /// Refills an empty buffer. The merge must see the next outcome of every shard that has one.
-    async fn refill(&mut self, read: &dyn Read, shard: ShardId, chunk: usize) -> Result<(), BufferError> {
-        if self.is_drained || !self.waiting.is_empty() {
-            return Ok(());
-        }
-        // Align reads with segments, so that none is decoded twice.
-        let count = if chunk == CHUNK { CHUNK - (self.fetched % CHUNK as u64) as usize } else { chunk };
-        let count = usize::try_from(self.end.saturating_sub(self.fetched)).map_or(count, |left| left.min(count));
-        if count == 0 {
-            self.is_drained = true;
-            return Ok(());
-        }
-        let outcomes = read.outcomes(shard, self.fetched, count).await?.map_err(|CursorExpired { .. }| BufferError::Expired)?;
-        self.is_drained = outcomes.len() < count;
-        self.fetched = outcomes.last().map_or(self.fetched, |(sequence, _)| *sequence);
-        self.waiting = outcomes.into();
-        Ok(())
-    }
 }
 
 /// Checks each shard's position with [`is_known`].

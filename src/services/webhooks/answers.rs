@@ -18,40 +18,53 @@ use crate::ledger::responses::filter::ANSWER_PREFIX;
 use crate::ledger::responses::layouts::Layouts;
 use crate::ledger::responses::question_map::{Origin, QuestionMap};
 use crate::ledger::responses::summary::BY_LANGUAGE;
-use crate::protocol::api::cursor::Cursor;
 use crate::protocol::kinds::PAGE_ANSWER;
 
 /// The number of campaigns that are read concurrently.
 const READS_MAX: usize = 16;
 
 /// Some campaigns, each with the map for reading its answers.
-pub(super) struct AnswerReader(BTreeMap<EngagementId, (Arc<Campaign>, QuestionMap)>);
+#[derive(Default)]
+pub(super) struct AnswerReader {
+    campaigns: BTreeMap<EngagementId, (Arc<Campaign>, QuestionMap)>,
+    /// The highest revision of the outcomes for which each campaign was read. A higher one can mean an edit since.
+    covered_revisions: BTreeMap<EngagementId, u64>,
+}
 
 impl AnswerReader {
     /// Reads the campaigns with these IDs. An ID of a direct publish has none.
     pub(super) async fn load(read: &dyn Read, ids: BTreeSet<EngagementId>) -> Result<AnswerReader, ReadError> {
         let reads: Vec<_> = ids.into_iter().map(|id| load_campaign(read, id)).collect();
         let found: Vec<_> = stream::iter(reads).buffer_unordered(READS_MAX).try_collect().await?;
-        Ok(AnswerReader(found.into_iter().flatten().map(|(campaign, map)| (campaign.id().clone(), (campaign, map))).collect()))
+        let campaigns = found.into_iter().flatten().map(|(campaign, map)| (campaign.id().clone(), (campaign, map))).collect();
+        Ok(AnswerReader { campaigns, ..AnswerReader::default() })
     }
 
-    /// Reads the campaigns that a webhook's `match` needs for these outcomes.
-    pub(super) async fn for_filter(read: &dyn Read, hook: &Hook, outcomes: &[(Cursor, Outcome)]) -> Result<AnswerReader, ReadError> {
-        let ids = outcomes
-            .iter()
-            .filter(|(_, outcome)| hook.condition.is_some() && outcome.revision > 0)
-            .map(|(_, outcome)| outcome.id.clone())
-            .collect();
-        AnswerReader::load(read, ids).await
+    /// Returns whether a webhook's `match` needs [`AnswerReader::load_for_filter`] for this outcome.
+    pub(super) fn lacks_campaign(&self, hook: &Hook, outcome: &Outcome) -> bool {
+        hook.condition.is_some() && outcome.revision > self.covered_revisions.get(&outcome.id).copied().unwrap_or(0)
+    }
+
+    /// Adds the campaigns that a webhook's `match` needs for these outcomes.
+    pub(super) async fn load_for_filter(&mut self, read: &dyn Read, hook: &Hook, outcomes: Vec<&Outcome>) -> Result<(), ReadError> {
+        let mut ids = BTreeSet::new();
+        for outcome in outcomes {
+            if self.lacks_campaign(hook, outcome) {
+                self.covered_revisions.insert(outcome.id.clone(), outcome.revision);
+                ids.insert(outcome.id.clone());
+            }
+        }
+        self.campaigns.extend(AnswerReader::load(read, ids).await?.campaigns);
+        Ok(())
     }
 
     pub(super) fn spec(&self, outcome: &Outcome) -> Option<&CampaignSpec> {
-        self.0.get(&outcome.id).map(|(campaign, _)| campaign.spec())
+        self.campaigns.get(&outcome.id).map(|(campaign, _)| campaign.spec())
     }
 
     /// An outcome without a revision is read against the current one.
     fn origin(&self, outcome: &Outcome) -> Option<(&QuestionMap, Origin)> {
-        let (campaign, map) = self.0.get(&outcome.id)?;
+        let (campaign, map) = self.campaigns.get(&outcome.id)?;
         let revision = if outcome.revision > 0 { outcome.revision } else { campaign.content_revision };
         Some((map, Origin::new(revision, outcome.variant.clone())))
     }
@@ -98,7 +111,7 @@ pub(crate) async fn receiving(read: &dyn Read, campaign: &EngagementId) -> Resul
 /// Returns a warning for each name in `match` with a test that no answer to the webhook's campaigns can pass.
 pub(crate) async fn filter_warnings(read: &dyn Read, spec: &WebhookSpec) -> Result<Vec<String>, ReadError> {
     let Some(condition) = &spec.condition else { return Ok(Vec::new()) };
-    let AnswerReader(campaigns) = AnswerReader::load(read, spec.campaigns.iter().cloned().collect()).await?;
+    let AnswerReader { campaigns, .. } = AnswerReader::load(read, spec.campaigns.iter().cloned().collect()).await?;
     // A direct publish or a custom payload can have any answers.
     let is_built_in = |id: &EngagementId| campaigns.get(id).is_some_and(|(_, map)| !map.questions.is_empty());
     if spec.campaigns.is_empty() || !spec.campaigns.iter().all(is_built_in) {

@@ -147,9 +147,10 @@ impl Partials {
             return Ok(());
         }
         let start = self.feed.cursor();
-        let page = self.feed.page(PAGE_SIZE, &self.filter).await?;
-        let reader =
-            AnswerReader::for_filter(self.read.as_ref(), hook, &page.outcomes).await.inspect_err(|_| self.feed.go_back_to(&start))?;
+        let page = self.feed.scan().await?.into_page(PAGE_SIZE, &self.filter).await?;
+        let mut reader = AnswerReader::default();
+        let outcomes = page.outcomes.iter().map(|(_, outcome)| outcome).collect();
+        reader.load_for_filter(self.read.as_ref(), hook, outcomes).await.inspect_err(|_| self.feed.go_back_to(&start))?;
         self.is_behind = page.has_more;
         for (cursor, outcome) in page.outcomes {
             let response = ResponseHash::of(&outcome);

@@ -14,7 +14,7 @@ use tracing::{info, warn};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::answers::AnswerReader;
-use super::chat::{ChatFormat, Message, Rejected};
+use super::chat::{BLOCKS_MAX, ChatFormat, Message, Rejected};
 use super::entry::Entry;
 use super::pacer::{CHAT_INTERVAL, Pace};
 use super::partials::Partials;
@@ -89,11 +89,27 @@ async fn open(hooks: &Hooks, name: &NoteName, hook: &Hook) -> Result<Feed, FeedE
 
 /// Reads up to one batch of the outcomes that `hook` sends. The feed may advance beyond them.
 async fn read_page(read: &dyn Read, feed: &mut Feed, hook: &Hook, partials: Option<&Partials>) -> Result<Page, FeedError> {
-    let (batch, filter, start) = (usize::from(hook.batch), hook.filter(), feed.cursor());
-    let page = feed.page(if hook.filters_by_answers() { CANDIDATES_MAX } else { batch }, &filter).await?;
-    let reader = AnswerReader::for_filter(read, hook, &page.outcomes).await.inspect_err(|_| feed.go_back_to(&start))?;
-    let is_sent = |outcome: &Outcome| hook.selects(outcome, &reader) && !partials.is_some_and(|partials| partials.is_repeat(outcome));
-    Ok(Page { outcomes: page.outcomes.into_iter().filter(|(_, outcome)| is_sent(outcome)).take(batch).collect(), ..page })
+    let batch = if hook.format.is_some() { BLOCKS_MAX.min(hook.batch.into()) } else { hook.batch.into() };
+    let filter = hook.filter();
+    let mut scan = feed.scan().await?;
+    let mut reader = AnswerReader::default();
+    let mut selected = Vec::new();
+    let mut bytes = 0;
+    for _ in 0..CANDIDATES_MAX.max(batch) {
+        let Some((cursor, outcome)) = scan.next(&filter).await? else { break };
+        if reader.lacks_campaign(hook, &outcome) {
+            let candidates = scan.upcoming().filter(|outcome| filter.takes(outcome)).chain([&outcome]).collect();
+            reader.load_for_filter(read, hook, candidates).await?;
+        }
+        if hook.selects(&outcome, &reader) && !partials.is_some_and(|partials| partials.is_repeat(&outcome)) {
+            bytes += outcome.data.as_ref().map_or(0, |data| data.0.len());
+            selected.push((cursor, outcome));
+        }
+        if selected.len() == batch || bytes >= BODY_BYTES {
+            break;
+        }
+    }
+    Ok(scan.finish(selected))
 }
 
 struct Sender {
