@@ -115,8 +115,15 @@ pub(crate) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
         report.add("syncs_per_delivery", "syncs per delivery, all nodes", count / done.max(1) as f64);
     }
     syncs.report_since(&syncs_before, &mut report);
-    let elected = metrics.iter().zip(&metrics_before).filter_map(|(after, before)| Some(elections(after)? - elections(before)?));
-    if let Some(count) = elected.reduce(|all, more| all + more) {
+    let increase = |name: &str| {
+        let each =
+            metrics.iter().zip(&metrics_before).filter_map(|(after, before)| Some(metric_sum(after, name)? - metric_sum(before, name)?));
+        each.reduce(|all, more| all + more)
+    };
+    if let [Some(commands), Some(entries)] = ["sum", "count"].map(|part| increase(&format!("{}_{part}", names::ENTRY_COMMANDS))) {
+        report.add("commands_per_entry", "commands per log entry", commands / entries.max(1.0));
+    }
+    if let Some(count) = increase(names::SHARD_ELECTIONS_TOTAL) {
         report.add("elections", "leader elections", count);
     }
     report.add("not_begun", "rounds skipped (too many in flight)", skipped as f64);
@@ -127,11 +134,6 @@ pub(crate) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
         report.broken.push(format!("{unfinished} rounds did not finish within 15 s of the end"));
     }
     Ok(report)
-}
-
-/// Sums a node's won elections over all its groups. Returns `None` if the metric is missing.
-fn elections(metrics: &str) -> Option<f64> {
-    metric_sum(metrics, names::SHARD_ELECTIONS_TOTAL)
 }
 
 /// Sums all series of a metric in a node's `/metrics`. Returns `None` if the metric is missing.
@@ -228,7 +230,7 @@ mod tests {
     fn elections_are_summed_over_groups() {
         let metrics = "# TYPE engage_shard_elections_total counter\nengage_shard_elections_total{shard=\"0\"} 2\n\
                        engage_connections 7\nengage_shard_elections_total{shard=\"meta\"} 1\n";
-        assert_eq!(elections(metrics), Some(3.0));
-        assert_eq!(elections(""), None, "a node that did not respond");
+        assert_eq!(metric_sum(metrics, names::SHARD_ELECTIONS_TOTAL), Some(3.0));
+        assert_eq!(metric_sum("", names::SHARD_ELECTIONS_TOTAL), None, "a node that did not respond");
     }
 }
