@@ -213,6 +213,12 @@ pub trait Read: Send + Sync {
     fn outcomes_changed(&self) -> watch::Receiver<u64>;
     /// Returns the status of the shards on this node.
     fn status(&self) -> Vec<ShardStatus>;
+
+    /// Returns the newest rule version that all members support.
+    #[doc(hidden)]
+    fn common_version(&self) -> Version {
+        Version::NEWEST
+    }
     /// Answers one query. Callers use the typed methods below, because another node may lower a query's `limit`.
     async fn query(&self, query: &Query) -> Result<Answer, ReadError>;
 

@@ -1,5 +1,6 @@
 //! An in-memory ledger for tests, called and read directly without Raft.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard};
 
 use async_trait::async_trait;
@@ -12,7 +13,7 @@ use crate::ledger::model::engagement::{Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::reads::query::TargetingReply;
-use crate::ledger::responses::query::ResponseReply;
+use crate::ledger::responses::query::{ResponseQuery, ResponseReply, StoreUsage};
 use crate::ledger::{Applied, Command, Ledger};
 
 /// The data behind [`FakeShards`].
@@ -44,12 +45,20 @@ pub struct FakeShards<S> {
     pub source: S,
     pub shard_count: u16,
     pub status: Vec<ShardStatus>,
+    /// Reports the usage of an empty response store. Scans still fail.
+    pub reports_empty_store: AtomicBool,
     pub outcomes_changed: watch::Sender<u64>,
 }
 
 impl<S> FakeShards<S> {
     pub fn new(source: S, shard_count: u16) -> FakeShards<S> {
-        FakeShards { source, shard_count, status: Vec::new(), outcomes_changed: watch::Sender::new(0) }
+        FakeShards {
+            source,
+            shard_count,
+            status: Vec::new(),
+            reports_empty_store: AtomicBool::new(false),
+            outcomes_changed: watch::Sender::new(0),
+        }
     }
 }
 
@@ -109,6 +118,9 @@ impl<S: Source> Read for FakeShards<S> {
         match query {
             Query::Export { .. } => Ok(Answer::Export(None)),
             Query::Targeting(..) => Ok(Answer::Targeting(TargetingReply::Unsupported)),
+            Query::Responses(_, ResponseQuery::Usage) if self.reports_empty_store.load(Ordering::Relaxed) => {
+                Ok(Answer::Responses(ResponseReply::Usage(StoreUsage::default())))
+            }
             Query::Responses(..) => Ok(Answer::Responses(ResponseReply::NoStore)),
             _ => self.source.answer(query),
         }

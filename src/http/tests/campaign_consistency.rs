@@ -1,6 +1,7 @@
 //! Tests of campaign consistency across shards.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use actix_web::http::Method;
@@ -52,6 +53,19 @@ async fn partial_commit_is_reported_as_uncertain() {
         let exists = send(&node, admin(Method::GET, "/v1/campaigns/nps")).await.status == 200;
         assert_eq!(exists, shard != 0);
     }
+}
+
+#[actix_web::test]
+async fn shards_without_responses_are_not_scanned() {
+    let node = node();
+    let payload = json!({"kind": "survey", "questions": [{"id": "nps", "type": "rating", "title": "Recommend us?"}]});
+    let spec = json!({"engagement": {"payload": payload}, "audience": "everyone"});
+    assert_eq!(send(&node, admin(Method::PUT, "/v1/campaigns/nps").set_json(spec)).await.status, 201);
+    node.read.reports_empty_store.store(true, Ordering::Relaxed);
+    for route in ["summary", "responses", "responses?limit=10", "answers"] {
+        assert_eq!(send(&node, admin(Method::GET, &format!("/v1/campaigns/nps/{route}"))).await.status, 200, "{route}");
+    }
+    assert_eq!(node.read.outcome_reads(), 0, "a failed scan for answers continues in the feed");
 }
 
 #[actix_web::test]

@@ -125,6 +125,13 @@ pub struct StoreUsage {
     pub campaigns: Vec<CampaignUsage>,
 }
 
+impl StoreUsage {
+    /// Returns the digest of a campaign's records, or `None` if it has none here.
+    pub(crate) fn digest_of(&self, campaign: u64) -> Option<u64> {
+        self.campaigns.iter().find(|usage| usage.campaign == campaign).map(|usage| usage.digest).filter(|digest| *digest != 0)
+    }
+}
+
 /// One campaign's part of a shard's store.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CampaignUsage {

@@ -6,6 +6,8 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
+use futures_util::future::try_join_all;
+
 use super::feed_answers::{FeedAnswers, user_hash};
 use crate::interfaces::{Read, ReadError};
 use crate::ledger::campaign::Campaign;
@@ -35,6 +37,8 @@ pub struct Answers {
     campaign: Arc<Campaign>,
     /// Whether the store also holds the users who sent no data.
     is_store_complete: bool,
+    /// Indexed by shard: whether it is known to have no answers. The first read fills this.
+    is_empty: Vec<bool>,
     shard: u16,
     source: Source,
 }
@@ -56,7 +60,14 @@ struct StoreScan {
 
 impl Answers {
     pub(super) fn new(read: Arc<dyn Read>, campaign: Arc<Campaign>) -> Answers {
-        Answers { read, is_store_complete: campaign.asks_for_responses(), campaign, shard: 0, source: Source::Store(StoreScan::default()) }
+        Answers {
+            read,
+            is_store_complete: campaign.asks_for_responses(),
+            campaign,
+            is_empty: Vec::new(),
+            shard: 0,
+            source: Source::Store(StoreScan::default()),
+        }
     }
 
     /// Returns the next page, or `None` at the end.
@@ -69,13 +80,30 @@ impl Answers {
 
     /// Like [`Answers::next`], with the revision of each answer.
     pub(crate) async fn next_with_origins(&mut self) -> Result<Option<Vec<(Answer, Origin)>>, ReadError> {
-        while self.shard < self.read.shard_count() {
+        if self.is_empty.is_empty() {
+            self.is_empty = try_join_all((0..self.read.shard_count()).map(|shard| self.has_no_answers(ShardId(shard)))).await?;
+        }
+        while let Some(&is_empty) = self.is_empty.get(usize::from(self.shard)) {
+            if is_empty {
+                self.next_shard();
+                continue;
+            }
             let answers = self.read_some().await?;
             if !answers.is_empty() {
                 return Ok(Some(answers));
             }
         }
         Ok(None)
+    }
+
+    async fn has_no_answers(&self, shard: ShardId) -> Result<bool, ReadError> {
+        if !self.is_store_complete {
+            return Ok(false);
+        }
+        Ok(match self.read.responses(shard, &ResponseQuery::Usage).await? {
+            ResponseReply::Usage(usage) | ResponseReply::UsageWithoutVisitors(usage) => usage.digest_of(self.campaign.number).is_none(),
+            _ => false,
+        })
     }
 
     async fn read_some(&mut self) -> Result<Vec<(Answer, Origin)>, ReadError> {

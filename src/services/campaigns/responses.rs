@@ -1,5 +1,6 @@
 //! Lists the responses to a campaign.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use super::{CampaignError, Campaigns, Selection};
@@ -13,7 +14,8 @@ use crate::ledger::responses::{Response, ResponseKey};
 pub struct Responses {
     read: Arc<dyn Read>,
     selection: Selection,
-    shard: u16,
+    /// The shards that have unread records.
+    shards: VecDeque<ShardId>,
     after: Option<ResponseKey>,
 }
 
@@ -23,8 +25,8 @@ impl Campaigns {
     /// # Errors
     /// [`CampaignError`] if a shard is unavailable or cannot be upgraded yet.
     pub async fn responses(&self, selection: Selection) -> Result<Responses, CampaignError> {
-        self.upgraded_usage().await?;
-        Ok(Responses { read: Arc::clone(&self.parts.read), selection, shard: 0, after: None })
+        let shards = self.shards_to_scan(selection.campaign).await?.into_iter().map(|(shard, _)| shard).collect();
+        Ok(Responses { read: Arc::clone(&self.parts.read), selection, shards, after: None })
     }
 }
 
@@ -34,16 +36,18 @@ impl Responses {
     /// # Errors
     /// [`ReadError`]. The call can be retried.
     pub async fn next(&mut self) -> Result<Option<Vec<Response>>, ReadError> {
-        while self.shard < self.read.shard_count() {
+        while let Some(&shard) = self.shards.front() {
             let Selection { campaign, map, range, filter, changed_since } = &self.selection;
             let query = match *changed_since {
                 Some(since) => ResponseQuery::Changed { campaign: *campaign, range: *range, since, after: self.after.clone() },
                 None => ResponseQuery::Campaign { campaign: *campaign, range: *range, after: self.after.clone() },
             };
-            let ResponseReply::Page { mut responses, next } = self.read.responses(ShardId(self.shard), &query).await? else {
+            let ResponseReply::Page { mut responses, next } = self.read.responses(shard, &query).await? else {
                 return Err(ReadError);
             };
-            self.shard += u16::from(next.is_none());
+            if next.is_none() {
+                self.shards.pop_front();
+            }
             self.after = next;
             let mut matcher = filter.as_ref().map(|filter| Matcher::new(filter, map));
             // An owner of an earlier release also returns unchanged records.

@@ -11,6 +11,7 @@ use crate::ledger::campaign::Campaign;
 use crate::ledger::campaign::registry::CatalogScope;
 use crate::ledger::capacity::Capacity;
 use crate::ledger::model::ids::ShardId;
+use crate::ledger::model::version::Version;
 use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::ledger::responses::query::{CampaignUsage, ResponseQuery, ResponseReply, StoreUsage};
 use crate::telemetry::names;
@@ -177,6 +178,14 @@ impl Campaigns {
             self.usage(shard, ResponseQuery::Usage).await?.0.ok_or(CampaignError::Read(ReadError))
         };
         try_join_all(self.shards().map(usage)).await
+    }
+
+    /// Returns the shards to scan for a campaign's records, each with their digest.
+    pub(super) async fn shards_to_scan(&self, campaign: u64) -> Result<Vec<(ShardId, u64)>, CampaignError> {
+        let usage = self.upgraded_usage().await?;
+        // Older owners reject some queries. That error should not depend on which shards happen to have responses.
+        let if_empty = (self.parts.read.common_version() < Version::TOPICS).then_some(0);
+        Ok(self.shards().zip(usage).filter_map(|(shard, usage)| Some((shard, usage.digest_of(campaign).or(if_empty)?))).collect())
     }
 
     /// Blocks or unblocks the shards according to the store's size, and reports the size.

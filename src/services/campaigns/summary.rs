@@ -12,7 +12,7 @@ use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::responses::Response;
 use crate::ledger::responses::filter::ResponseFilter;
-use crate::ledger::responses::query::{ResponseQuery, ResponseReply, StoreUsage, TimeRange};
+use crate::ledger::responses::query::{ResponseQuery, ResponseReply, TimeRange};
 use crate::ledger::responses::question_map::QuestionMap;
 use crate::ledger::responses::summary::{Interval, PageCursor, SummarySpec, Tally};
 
@@ -107,10 +107,7 @@ impl Campaigns {
     }
 
     async fn tally(&self, spec: &SummarySpec, filter: &GroupFilter) -> Result<Tally, CampaignError> {
-        let digest =
-            |usage: StoreUsage| usage.campaigns.iter().find(|usage| usage.campaign == spec.campaign).map_or(0, |usage| usage.digest);
-        let digests: Vec<u64> = self.upgraded_usage().await?.into_iter().map(digest).collect();
-        let shards = (0..).map(ShardId).zip(digests);
+        let shards = self.shards_to_scan(spec.campaign).await?;
         let mut tallies =
             stream::iter(shards).map(|(shard, digest)| self.shard_tally(spec, filter, shard, digest)).buffer_unordered(SCANS_MAX);
         let mut total = Tally::default();
