@@ -41,8 +41,7 @@ impl From<ProposeError> for CallError {
 pub trait Users: Send + Sync {
     /// Submits a user's command, and waits until it is applied and its effects are dispatched.
     async fn call(&self, command: Command) -> Result<Applied, CallError>;
-    /// Submits the commands of different users of one shard together, and returns the result of each in order. A
-    /// command may be applied twice, so it must be idempotent.
+    /// Submits the commands of users of one shard together and in order, and returns the result of each.
     async fn call_many(&self, commands: Vec<Command>) -> Vec<Result<Applied, CallError>> {
         join_all(commands.into_iter().map(|command| self.call(command))).await
     }

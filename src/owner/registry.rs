@@ -33,6 +33,7 @@ use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::version::Version;
 use crate::ledger::{Applied, Command, Reply};
 use crate::telemetry::names;
+use crate::telemetry::traces::Commit;
 use crate::util::clock;
 use crate::util::in_flight::InProgress;
 
@@ -211,11 +212,17 @@ impl Registry {
     }
 
     /// Submits a user's command without waiting for its result.
-    fn submit(&self, command: Command) -> Result<PendingResult, CallError> {
+    fn submit(&self, command: Command, is_bulk: bool) -> Result<PendingResult, CallError> {
         // Shard commands must use `call_shard`.
         let user = command.user().cloned().ok_or(CallError::Unavailable)?;
         let (responder, response) = oneshot::channel();
-        if matches!(command, Command::SetAttributes { .. } | Command::Identify { .. }) && !self.mailboxes.contains_key(&user) {
+        let may_skip_actor = match command {
+            Command::SetAttributes { .. } | Command::Identify { .. } => true,
+            // Only the actor limits how much of the shard's queue one user's single publishes can fill.
+            Command::Publish { .. } => is_bulk,
+            _ => false,
+        };
+        if may_skip_actor && !self.mailboxes.contains_key(&user) {
             self.propose_without_actor(command, responder);
         } else {
             self.send(&user, ToUser::Call(Box::new(Call { command, answer: responder })))?;
@@ -223,10 +230,16 @@ impl Registry {
         Ok(response)
     }
 
-    /// Proposes a command directly. An import would otherwise start an actor for each of millions of offline users.
+    /// Proposes a command directly. An import or a bulk publish would otherwise start an actor for each offline user.
+    ///
+    /// A hello that arrives during the commit can count as quiet, which delays its offer by up to a second.
     fn propose_without_actor(&self, command: Command, responder: oneshot::Sender<Result<Applied, CallError>>) {
         let me = self.me.clone();
+        let commit = Commit::begin(&command);
         let done = move |result: Result<Applied, ProposeError>| {
+            if let (Some(commit), Ok(applied)) = (commit, &result) {
+                commit.end(applied);
+            }
             // The user may have connected since.
             let result = dispatched(&me, result)
                 .map_err(CallError::from)
@@ -337,11 +350,11 @@ async fn result_of(submitted: Result<PendingResult, CallError>) -> Result<Applie
 #[async_trait]
 impl Users for Registry {
     async fn call(&self, command: Command) -> Result<Applied, CallError> {
-        result_of(self.submit(command)).await
+        result_of(self.submit(command, false)).await
     }
 
     async fn call_many(&self, commands: Vec<Command>) -> Vec<Result<Applied, CallError>> {
-        let submitted: Vec<_> = commands.into_iter().map(|command| self.submit(command)).collect();
+        let submitted: Vec<_> = commands.into_iter().map(|command| self.submit(command, true)).collect();
         stream::iter(submitted).then(result_of).collect().await
     }
 
@@ -368,7 +381,8 @@ impl Users for Registry {
     }
 }
 
-/// Dispatches the effects of a command that no actor proposed. Results arrive in log order, so the effects keep their place.
+/// Dispatches the effects of a command that no actor proposed. Results arrive in log order, so the effects keep
+/// their place.
 fn dispatched(registry: &Weak<Registry>, mut result: Result<Applied, ProposeError>) -> Result<Applied, ProposeError> {
     if let Some(applied) = result.as_mut().ok().filter(|applied| !applied.effects.is_empty())
         && let Some(registry) = registry.upgrade()

@@ -1,7 +1,7 @@
 //! The openraft type configuration, log entry payloads and type aliases. Private to the `shard` module.
 
-use std::fmt;
 use std::sync::Arc;
+use std::{fmt, io};
 
 use bytes::Bytes;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -9,8 +9,11 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::ledger::campaign::{Audience, CampaignSpec, Change};
 use crate::ledger::features::writes::Identify;
 use crate::ledger::merge::MergeStep;
+use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::ShardId;
+use crate::ledger::model::repeats::Repeats;
 use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::version::Version;
 use crate::ledger::responses::Response;
 use crate::ledger::{Applied, Command};
 
@@ -65,13 +68,38 @@ pub enum Data {
     Commands(Batch),
     /// One command for the metadata group, which this module does not decode.
     Opaque(Bytes),
+    /// Commands for a shard, without their repeated payloads.
+    SharedPayloads(Batch, Repeats),
 }
 
 impl Data {
+    /// Returns the shortest form of a batch that rules of `version` can decode.
+    pub fn of(mut batch: Batch, version: Version) -> Data {
+        if version >= Version::SHARED_PAYLOADS
+            && let Some(repeats) = Repeats::extract(Arc::make_mut(&mut batch.commands).as_mut_slice())
+        {
+            return Data::SharedPayloads(batch, repeats);
+        }
+        Data::Commands(batch)
+    }
+
+    /// Returns the time and the complete commands of a shard's entry.
+    pub fn into_commands(self) -> io::Result<(LedgerTime, Vec<Command>)> {
+        match self {
+            Data::Commands(batch) => Ok((batch.at, Arc::unwrap_or_clone(batch.commands))),
+            Data::SharedPayloads(batch, repeats) => {
+                let mut commands = Arc::unwrap_or_clone(batch.commands);
+                repeats.restore(&mut commands).map_err(io::Error::other)?;
+                Ok((batch.at, commands))
+            }
+            Data::Opaque(_) => Err(io::Error::other("shard log contains a metadata group entry")),
+        }
+    }
+
     /// Approximate encoded size.
     pub fn bytes(&self) -> u64 {
         match self {
-            Data::Commands(batch) => batch.bytes(),
+            Data::Commands(batch) | Data::SharedPayloads(batch, _) => batch.bytes(),
             Data::Opaque(command) => command.len() as u64,
         }
     }
@@ -80,14 +108,15 @@ impl Data {
     /// its strings.
     pub fn held_bytes(&self) -> u64 {
         let held = |command: &Command| {
-            let attributes = match command {
+            let heap_bytes = match command {
                 Command::SetAttributes { patch, .. } | Command::Identify { identify: Identify { patch, .. }, .. } => patch.overhead_bytes(),
+                Command::Publish { .. } => size_of::<Engagement>(),
                 _ => 0,
             };
-            (size_of::<Command>() + TEXTS_BYTES + attributes) as u64
+            (size_of::<Command>() + TEXTS_BYTES + heap_bytes) as u64
         };
         match self {
-            Data::Commands(batch) => batch.commands.iter().map(held).sum(),
+            Data::Commands(batch) | Data::SharedPayloads(batch, _) => batch.commands.iter().map(held).sum(),
             Data::Opaque(_) => 0,
         }
     }
@@ -102,7 +131,7 @@ impl fmt::Debug for Data {
 impl fmt::Display for Data {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Data::Commands(batch) => fmt::Display::fmt(batch, f),
+            Data::Commands(batch) | Data::SharedPayloads(batch, _) => fmt::Display::fmt(batch, f),
             Data::Opaque(command) => write!(f, "a command of {} bytes", command.len()),
         }
     }

@@ -9,6 +9,7 @@ mod binary;
 mod upgrade;
 mod campaigns;
 mod links;
+mod bulk;
 mod cursors;
 mod formats;
 mod responses;

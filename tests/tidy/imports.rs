@@ -164,7 +164,8 @@ fn upward_imports(root: &str, layers: &[&str], exceptions: &[(&str, &str)]) -> V
     found
 }
 
-/// Returns the paths inside `root` that one of its modules names, such as `user/state/User`, without its released names.
+/// Returns the paths inside `root` that one of its modules names, such as `user/state/User`, without its released
+/// names.
 fn inner_paths(source: &Source, root: &str, module: &str) -> Vec<String> {
     let root = format!("crate::{root}::");
     let line_count = source.text.lines().take_while(|line| !line.starts_with("// Names of released versions")).count();

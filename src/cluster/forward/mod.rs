@@ -6,6 +6,7 @@
 pub mod serve;
 pub(super) mod wire;
 
+use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -137,45 +138,84 @@ impl Router {
         let request = RoutedCall {
             shard: self.shard_of(user),
             build_request: &|| OwnerRequest::Command(self.for_owner(self.shard_of(user), command).unwrap_or_else(|| command.clone())),
-            retry: RetryPolicy::of(command, self.parts.timeout),
             extract: |response| if let OwnerResponse::Applied(applied) = response { Some(applied) } else { None },
         };
-        self.route(request, || self.parts.users.call(command.clone())).await
+        self.route(request, RetryPolicy::of(command, self.parts.timeout), || self.parts.users.call(command.clone())).await
     }
 
     /// Runs a request on the shard's owner, with retries. Calls `run_locally` if that is this node.
-    async fn route<T, LocalFuture>(&self, request: RoutedCall<'_, T>, run_locally: impl Fn() -> LocalFuture) -> Result<T, CallError>
+    async fn route<T, LocalFuture>(
+        &self,
+        request: RoutedCall<'_, T>,
+        retry: RetryPolicy,
+        run_locally: impl Fn() -> LocalFuture,
+    ) -> Result<T, CallError>
     where
         LocalFuture: Future<Output = Result<T, CallError>>,
     {
-        let RoutedCall { shard, build_request, retry, extract } = request;
-        let owners = self.parts.owners.as_ref();
-        let deadline = clock::monotonic() + self.parts.timeout;
-        let mut changed = owners.changed();
-        let mut backoff = Backoff::new(FIRST_PAUSE, LONGEST_PAUSE);
+        let mut attempts = Attempts::new(&self.parts);
         loop {
-            changed.mark_unchanged();
-            let owner = owners.owner_of(shard);
-            let result = match owner {
-                None => Err(CallError::Unavailable),
-                Some(owner) if owner.node == owners.me() => {
-                    tokio::time::timeout(time_left(deadline), run_locally()).await.unwrap_or(Err(CallError::Unknown))
-                }
-                Some(owner) => {
-                    // Encoded for each attempt, because the encoding may depend on the owner's version.
-                    let request = build_request();
-                    let deadline = if matches!(request, OwnerRequest::Outcomes { .. }) { deadline + PAGE_TRANSFER_MAX } else { deadline };
-                    let body = format::encode(&Call::new(request, self.parts.timeout));
-                    self.send_to_owner(shard, owner, body, deadline).await.and_then(|response| extract(response).ok_or(CallError::Unknown))
-                }
-            };
+            let result = self.attempt(&mut attempts, &request, &run_locally).await;
             let should_retry = result.as_ref().err().is_some_and(|error| retry.retries_after(*error));
-            if !should_retry || time_left(deadline).is_zero() {
+            if !should_retry || !attempts.wait_for_next().await {
                 return result;
             }
-            // Without an owner, wait for one instead of backing off.
-            let wait = if owner.is_some() { backoff.next_wait() } else { time_left(deadline) };
-            let _ = tokio::time::timeout(wait.min(time_left(deadline)), changed.changed()).await;
+        }
+    }
+
+    /// Runs a request once on the shard's current owner.
+    async fn attempt<T, LocalFuture>(
+        &self,
+        attempts: &mut Attempts,
+        call: &RoutedCall<'_, T>,
+        run_locally: impl FnOnce() -> LocalFuture,
+    ) -> Result<T, CallError>
+    where
+        LocalFuture: Future<Output = Result<T, CallError>>,
+    {
+        let owners = self.parts.owners.as_ref();
+        let deadline = attempts.deadline;
+        attempts.owners_changed.mark_unchanged();
+        let owner = owners.owner_of(call.shard);
+        attempts.has_owner = owner.is_some();
+        let owner = owner.ok_or(CallError::Unavailable)?;
+        if owner.node == owners.me() {
+            return tokio::time::timeout(time_left(deadline), run_locally()).await.unwrap_or(Err(CallError::Unknown));
+        }
+        // Encoded for each attempt, because the encoding may depend on the owner's version.
+        let request = (call.build_request)();
+        let deadline = if matches!(request, OwnerRequest::Outcomes { .. }) { deadline + PAGE_TRANSFER_MAX } else { deadline };
+        let body = format::encode(&Call::new(request, self.parts.timeout));
+        (call.extract)(self.send_to_owner(call.shard, owner, body, deadline).await?).ok_or(CallError::Unknown)
+    }
+
+    /// Routes the commands of one shard in one request, without following merges. Those that fail are retried together,
+    /// so that they keep their order.
+    async fn call_together(&self, shard: ShardId, commands: &[Command]) -> Vec<Result<Applied, CallError>> {
+        let mut results = vec![Err(CallError::Unavailable); commands.len()];
+        let mut open: Vec<usize> = (0..commands.len()).collect();
+        let mut attempts = Attempts::new(&self.parts);
+        loop {
+            let open_commands = || open.iter().map(|index| commands[*index].clone()).collect();
+            let request = RoutedCall {
+                shard,
+                build_request: &|| OwnerRequest::of_commands(open_commands(), self.parts.peers.version()),
+                extract: |response| if let OwnerResponse::Results(results) = response { Some(results) } else { None },
+            };
+            let run_locally = || async { Ok(self.parts.users.call_many(open_commands()).await) };
+            let latest = match self.attempt(&mut attempts, &request, run_locally).await {
+                Ok(latest) if latest.len() == open.len() => latest,
+                failed => vec![Err(failed.err().unwrap_or(CallError::Unknown)); open.len()],
+            };
+            for (index, result) in open.iter().zip(latest) {
+                results[*index] = result;
+            }
+            open.retain(|index| {
+                results[*index].as_ref().is_err_and(|error| RetryPolicy::of(&commands[*index], self.parts.timeout).retries_after(*error))
+            });
+            if open.is_empty() || !attempts.wait_for_next().await {
+                return results;
+            }
         }
     }
 
@@ -234,9 +274,40 @@ impl Router {
 struct RoutedCall<'a, T> {
     shard: ShardId,
     build_request: &'a (dyn Fn() -> OwnerRequest + Sync),
-    retry: RetryPolicy,
     /// Extracts the result. Returns `None` if the response has the wrong type.
     extract: fn(OwnerResponse) -> Option<T>,
+}
+
+/// The attempts of one call.
+struct Attempts {
+    deadline: Instant,
+    backoff: Backoff,
+    owners_changed: watch::Receiver<u64>,
+    /// Whether the shard had an owner at the last attempt.
+    has_owner: bool,
+}
+
+impl Attempts {
+    fn new(parts: &RouterParts) -> Attempts {
+        Attempts {
+            deadline: clock::monotonic() + parts.timeout,
+            backoff: Backoff::new(FIRST_PAUSE, LONGEST_PAUSE),
+            owners_changed: parts.owners.changed(),
+            has_owner: false,
+        }
+    }
+
+    /// Returns `false` if the deadline has passed.
+    async fn wait_for_next(&mut self) -> bool {
+        let left = time_left(self.deadline);
+        if left.is_zero() {
+            return false;
+        }
+        // Without an owner, wait for one instead of backing off.
+        let wait = if self.has_owner { self.backoff.next_wait().min(left) } else { left };
+        let _ = tokio::time::timeout(wait, self.owners_changed.changed()).await;
+        true
+    }
 }
 
 fn time_left(deadline: Instant) -> Duration {
@@ -255,26 +326,35 @@ impl Users for Router {
         Err(CallError::Unavailable)
     }
 
-    /// Forwards the commands in one request. Those that fail there or name a merged ID are then routed individually.
+    /// Forwards the commands in one request. Those that name a merged ID continue in one request per shard.
     async fn call_many(&self, commands: Vec<Command>) -> Vec<Result<Applied, CallError>> {
+        let needed = commands.iter().map(Command::version).fold(Version::BATCHED_CALLS, Version::max);
         // All members count, because the shard may move to any of them between two attempts.
-        let Some(user) = commands.first().and_then(Command::user).filter(|_| self.parts.peers.version() >= Version::BATCHED_CALLS) else {
+        if self.parts.peers.version() < needed {
             return join_all(commands.into_iter().map(|command| self.call(command))).await;
-        };
-        let request = RoutedCall {
-            shard: self.shard_of(user),
-            build_request: &|| OwnerRequest::Commands(commands.clone()),
-            retry: RetryPolicy::Always,
-            extract: |response| if let OwnerResponse::Results(results) = response { Some(results) } else { None },
-        };
-        let mut results = match self.route(request, || async { Ok(self.parts.users.call_many(commands.clone()).await) }).await {
-            Ok(results) if results.len() == commands.len() => results,
-            Ok(_) => return vec![Err(CallError::Unknown); commands.len()],
-            Err(error) => return vec![Err(error); commands.len()],
-        };
-        let needs_routing = |result: &Result<Applied, CallError>| matches!(result, Err(_) | Ok(Applied { reply: Reply::Merged(_), .. }));
-        let remaining = results.iter_mut().zip(commands).filter(|(result, _)| needs_routing(result));
-        join_all(remaining.map(|(result, command)| async move { *result = self.call(command).await })).await;
+        }
+        let mut results = vec![Err(CallError::Unavailable); commands.len()];
+        let mut open: Vec<(usize, Command)> = commands.into_iter().enumerate().collect();
+        for _ in 0..IDS_MAX {
+            let mut by_shard: BTreeMap<ShardId, (Vec<usize>, Vec<Command>)> = BTreeMap::new();
+            for (index, command) in open.drain(..) {
+                // As in `call_one`, a shard's internal command fails.
+                let Some(user) = command.user() else { continue };
+                by_shard.entry(self.shard_of(user)).or_default().extend([(index, command)]);
+            }
+            let calls = by_shard
+                .into_iter()
+                .map(|(shard, (indexes, commands))| async move { indexes.into_iter().zip(self.call_together(shard, &commands).await) });
+            for (index, result) in join_all(calls).await.into_iter().flatten() {
+                match result {
+                    Ok(Applied { reply: Reply::Merged(redirected), .. }) => open.push((index, *redirected)),
+                    result => results[index] = result,
+                }
+            }
+            if open.is_empty() {
+                break;
+            }
+        }
         results
     }
 
@@ -283,20 +363,18 @@ impl Users for Router {
         let request = RoutedCall {
             shard,
             build_request: &|| OwnerRequest::ShardCommand(shard, self.for_owner(shard, &command).unwrap_or_else(|| command.clone())),
-            retry: RetryPolicy::of(&command, self.parts.timeout),
             extract: |response| if let OwnerResponse::Applied(applied) = response { Some(applied) } else { None },
         };
-        self.route(request, || self.parts.users.call_shard(shard, command.clone())).await
+        self.route(request, RetryPolicy::of(&command, self.parts.timeout), || self.parts.users.call_shard(shard, command.clone())).await
     }
 
     async fn notice(&self, user: UserId, id: EngagementId, payload: Payload, targets: Targets) -> Result<u32, CallError> {
         let request = RoutedCall {
             shard: self.shard_of(&user),
             build_request: &|| OwnerRequest::Notice { user: user.clone(), id: id.clone(), payload: payload.clone(), targets },
-            retry: RetryPolicy::IfNotDone,
             extract: |response| if let OwnerResponse::Sent(count) = response { Some(count) } else { None },
         };
-        self.route(request, || self.parts.users.notice(user.clone(), id.clone(), payload.clone(), targets)).await
+        self.route(request, RetryPolicy::IfNotDone, || self.parts.users.notice(user.clone(), id.clone(), payload.clone(), targets)).await
     }
 }
 
@@ -319,14 +397,9 @@ impl Read for Router {
             ControlFlow::Continue(query) => query,
             ControlFlow::Break(fallback) => return fallback,
         };
-        let request = RoutedCall {
-            shard,
-            build_request: &|| OwnerRequest::from(query.clone()),
-            retry: RetryPolicy::UnlessFull,
-            extract: OwnerResponse::into_read,
-        };
+        let request = RoutedCall { shard, build_request: &|| OwnerRequest::from(query.clone()), extract: OwnerResponse::into_read };
         let run_locally = || async { self.parts.read.query(&query).await.map_err(|ReadError| CallError::Unavailable) };
-        self.route(request, run_locally).await.map_err(|_| ReadError)
+        self.route(request, RetryPolicy::UnlessFull, run_locally).await.map_err(|_| ReadError)
     }
 
     async fn deliveries(&self, user: &UserId, after: u64, limit: usize) -> Result<Vec<DeliveryView>, ReadError> {
@@ -375,6 +448,10 @@ impl Read for Router {
 
     fn status(&self) -> Vec<ShardStatus> {
         self.parts.read.status()
+    }
+
+    fn common_version(&self) -> Version {
+        self.parts.peers.version()
     }
 }
 

@@ -14,6 +14,7 @@ use crate::cluster::format;
 use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::peers::{NodeId, PeerResponder, Serve};
 use crate::interfaces::{Read, ReadError};
+use crate::ledger::model::repeats::InvalidRepeat;
 use crate::ledger::{Applied, Command};
 
 /// Maximum concurrent calls from other nodes. More are rejected as overloaded. Visitors get half.
@@ -80,12 +81,18 @@ fn without_effects(applied: Applied) -> Applied {
 }
 
 impl Local {
+    async fn call_many(&self, commands: Vec<Command>) -> OwnerResponse {
+        let results = self.users.call_many(commands).await;
+        OwnerResponse::Results(results.into_iter().map(|result| result.map(without_effects)).collect())
+    }
+
     async fn handle(&self, request: OwnerRequest) -> Result<OwnerResponse, CallError> {
         match request {
             OwnerRequest::Command(command) => self.users.call(command).await.map(without_effects).map(OwnerResponse::Applied),
-            OwnerRequest::Commands(commands) => {
-                let results = self.users.call_many(commands).await;
-                Ok(OwnerResponse::Results(results.into_iter().map(|result| result.map(without_effects)).collect()))
+            OwnerRequest::Commands(commands) => Ok(self.call_many(commands).await),
+            OwnerRequest::SharedPayloads(mut commands, repeats) => {
+                repeats.restore(&mut commands).map_err(|InvalidRepeat| CallError::Unavailable)?;
+                Ok(self.call_many(commands).await)
             }
             OwnerRequest::ShardCommand(shard, command) => self.users.call_shard(shard, command).await.map(OwnerResponse::Applied),
             OwnerRequest::Notice { user, id, payload, targets } => {

@@ -306,6 +306,22 @@ async fn shared_request_is_retried_on_the_next_owner() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn shared_request_does_not_repeat_a_publish_with_a_short_window() {
+    let (net, nodes) = nodes(Some(2), 60_000);
+    net.knows_all_versions.store(true, Ordering::Relaxed);
+    nodes[1].local.is_silent.store(true, Ordering::Relaxed);
+    let Command::Publish { user, mut engagement } = publish("brief") else { unreachable!() };
+    Arc::make_mut(&mut engagement).window = Some(Millis(1_000));
+    let router = nodes[0].router.clone();
+    let call = tokio::spawn(async move { router.call_many(vec![Command::Publish { user, engagement }, publish("b")]).await });
+    until("the call arrives", || nodes[1].local.calls.load(Ordering::Relaxed) > 0).await;
+    nodes[0].owners.now(Some(3));
+    let [brief, other] = call.await.unwrap().try_into().unwrap();
+    assert_eq!(brief, Err(CallError::Unknown));
+    assert!(is_queued(other));
+}
+
+#[tokio::test(start_paused = true)]
 async fn possibly_sent_notice_is_not_retried() {
     let (_net, nodes) = nodes(Some(2), 60_000);
     nodes[1].local.is_silent.store(true, Ordering::Relaxed);

@@ -12,7 +12,9 @@ use crate::interfaces::read::{Answer, Query};
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::engagement::{DATA_MAX_BYTES, Engagement, Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
+use crate::ledger::model::repeats::Repeats;
 use crate::ledger::model::reply::PublishReply;
+use crate::ledger::model::version::Version;
 use crate::ledger::model::view::{DeliveryView, EngagementView, FeedState, MergeView, UserView};
 use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
 use crate::ledger::reads::assignment_list::AssignmentPage;
@@ -73,6 +75,19 @@ pub(crate) enum OwnerRequest {
     Targeting(ShardId, TargetingQuery),
     Commands(Vec<Command>),
     Assignments { shard: ShardId, campaign: u64, after: Option<UserId> },
+    SharedPayloads(Vec<Command>, Repeats),
+}
+
+impl OwnerRequest {
+    /// Returns the shortest request for these commands that a node of `version` can decode.
+    pub fn of_commands(mut commands: Vec<Command>, version: Version) -> OwnerRequest {
+        if version >= Version::SHARED_PAYLOADS
+            && let Some(repeats) = Repeats::extract(&mut commands)
+        {
+            return OwnerRequest::SharedPayloads(commands, repeats);
+        }
+        OwnerRequest::Commands(commands)
+    }
 }
 
 /// The response to a [`OwnerRequest`].

@@ -1,15 +1,17 @@
-//! Bulk publish: up to 10,000 items in one request. Items start in order, run with limited concurrency, and succeed or
-//! fail independently.
+//! Bulk publish: up to 10,000 items in one request. Items are published in rounds, with one call per shard. They
+//! succeed or fail independently, and one user's items keep their order.
+
+use std::collections::BTreeMap;
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use futures_util::StreamExt;
-use futures_util::stream;
+use futures_util::future::join_all;
 
 use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::ids::ShardId;
 use crate::protocol::api::bulk::{BulkPublish, Item};
 use crate::protocol::api::publish::Publish;
 
-use super::publish::{CAMPAIGN_HINT, Publisher, span_of};
+use super::publish::{Admitted, CAMPAIGN_HINT, Publisher, span_of};
 use super::responses::{ItemOutcome, ItemResult, Published, Results};
 use crate::http::middleware::auth::Caller;
 use crate::http::middleware::warnings;
@@ -18,10 +20,14 @@ use crate::http::request::body;
 use crate::http::request::input::Run;
 use crate::http::spec::openapi::schemas;
 use crate::http::state::Api;
+use crate::util::clock;
 
 /// Limit on in-flight items per request. Each item occupies a slot in the queues of its user and its shard, so this
 /// caps how much of those queues one caller can fill.
 const IN_FLIGHT_MAX: usize = 512;
+/// A round ends early when one shard's content reaches this size. The call must fit in a message between nodes, and so
+/// must its response, which repeats the commands for merged IDs.
+const CALL_BYTES: usize = 4 * 1024 * 1024;
 /// The size of repeated payloads from which a request gets a warning. It is far below a ledger's limit, because an
 /// announcement usually takes many requests.
 const REPEATED_WARNING_BYTES: usize = 1024 * 1024;
@@ -29,10 +35,10 @@ const REPEATED_WARNING_BYTES: usize = 1024 * 1024;
 /// Publish to many users
 ///
 /// Results are in the same order as the items. Each item succeeds or fails independently, with the result that a single
-/// publish would have had.
+/// publish would have had. The stored items for one user ID are committed in their order.
 ///
-/// The ledger's limit counts a payload once for each user. If repeats of a payload add up to 1 MiB, `warnings` recommends
-/// a campaign, whose payload is not counted per user.
+/// The ledger's limit counts a payload once for each user. If repeats of a payload add up to 1 MiB, `warnings`
+/// recommends a campaign, whose payload is not counted per user.
 #[utoipa::path(
     post, path = "/v1/engagements", tag = "publish", operation_id = "publishMany",
     params((
@@ -57,8 +63,12 @@ pub async fn publish_many(
     let faults = many.take_warnings();
     let publisher = &Publisher { api: &api, caller: &caller, run, span: span_of(&request) };
     let mut repeated = RepeatedPayloads::default();
-    let items = many.items().inspect(|item| repeated.add(item));
-    let results = stream::iter(items).map(|item| publish_item(publisher, item)).buffered(IN_FLIGHT_MAX).collect().await;
+    let mut items = many.items().inspect(|item| repeated.add(item));
+    let mut results = Vec::with_capacity(items.len());
+    while items.len() > 0 {
+        results.extend(publish_round(publisher, &mut items).await);
+    }
+    drop(items);
     warnings::warn(&request, faults.iter().map(ToString::to_string).chain(repeated.warning()).collect());
     Ok(HttpResponse::Ok().json(Results { results, dry_run: (run == Run::Dry).then_some(true) }))
 }
@@ -84,15 +94,57 @@ impl RepeatedPayloads {
         (self.bytes >= REPEATED_WARNING_BYTES).then(|| {
             format!(
                 "this request repeats {} MiB of payload; every pending copy counts against limits.ledger_bytes_per_shard, \
-                 and a full ledger rejects new users; hint: {CAMPAIGN_HINT}",
+                 and a full ledger rejects new users and publishes; hint: {CAMPAIGN_HINT}",
                 self.bytes / (1024 * 1024)
             )
         })
     }
 }
 
-async fn publish_item(publisher: &Publisher<'_>, item: Item) -> ItemResult {
-    let outcome = match publisher.publish(item.publish).await {
+/// Publishes the next round of items concurrently, and returns their results in order.
+async fn publish_round(publisher: &Publisher<'_>, items: impl Iterator<Item = Item>) -> impl Iterator<Item = ItemResult> {
+    let mut names = Vec::new();
+    let mut outcomes = Vec::new();
+    let mut by_shard: BTreeMap<ShardId, (Vec<(usize, Admitted)>, usize)> = BTreeMap::new();
+    for (index, item) in items.take(IN_FLIGHT_MAX).enumerate() {
+        names.push((item.user, item.id));
+        match publisher.admit(item.publish) {
+            Ok(admitted) => {
+                let (own, bytes) = by_shard.entry(publisher.api.read.shard_of(&admitted.user)).or_default();
+                *bytes += content_bytes(&admitted.publish);
+                own.push((index, admitted));
+                if *bytes >= CALL_BYTES {
+                    break;
+                }
+            }
+            Err(problem) => outcomes.push((index, to_outcome(Err(problem)))),
+        }
+    }
+    outcomes.extend(join_all(by_shard.into_values().map(|(items, _)| publish_on_shard(publisher, items))).await.into_iter().flatten());
+    outcomes.sort_by_cached_key(|(index, _)| *index);
+    names.into_iter().zip(outcomes).map(|((user, id), (_, outcome))| ItemResult { user, id, outcome })
+}
+
+fn content_bytes(publish: &Publish) -> usize {
+    let Publish::Standard(engagement, _) = publish else { return 0 };
+    engagement.payload.0.len() + engagement.show_on.as_ref().map_or(0, |show_on| show_on.text().len())
+}
+
+/// Commits the numbered items of one shard together.
+async fn publish_on_shard(publisher: &Publisher<'_>, items: Vec<(usize, Admitted)>) -> Vec<(usize, ItemOutcome)> {
+    let started = clock::monotonic();
+    let (indexes, commands): (Vec<_>, Vec<_>) =
+        items.iter().filter_map(|(index, item)| Some((*index, publisher.command_for(item)?))).unzip();
+    let mut results = indexes.into_iter().zip(publisher.api.users.call_many(commands).await).peekable();
+    let finish = |(index, item)| {
+        let committed = results.next_if(|(own, _)| *own == index).map(|(_, result)| result);
+        async move { (index, to_outcome(publisher.finish(item, committed, started).await)) }
+    };
+    join_all(items.into_iter().map(finish)).await
+}
+
+fn to_outcome(published: Result<Published, Problem>) -> ItemOutcome {
+    match published {
         // `ItemResult` already has the user and ID, and `Results` has `dry_run`.
         Ok(published) => ItemOutcome::Published(Published { user: None, id: None, dry_run: None, ..published }),
         Err(problem) => ItemOutcome::Refused {
@@ -102,6 +154,5 @@ async fn publish_item(publisher: &Publisher<'_>, item: Item) -> ItemResult {
             field: problem.named_field().map(ToOwned::to_owned),
             retry_after: problem.retry_after_seconds(),
         },
-    };
-    ItemResult { user: item.user, id: item.id, outcome }
+    }
 }

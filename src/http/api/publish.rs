@@ -3,9 +3,10 @@
 
 use actix_web::http::StatusCode;
 use actix_web::{HttpMessage as _, HttpRequest, HttpResponse, web};
+use futures_util::future::OptionFuture;
 use metrics::{counter, histogram};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::Instant;
 
 use super::responses::Published;
 use crate::http::middleware::auth::Caller;
@@ -15,6 +16,7 @@ use crate::http::request::input::Run;
 use crate::http::request::{body, input};
 use crate::http::spec::openapi::schemas;
 use crate::http::state::Api;
+use crate::interfaces::calls::CallError;
 use crate::ledger::model::engagement::{Engagement, Targets};
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::reply::{ExceededLimit, PublishReply, Reply, State};
@@ -85,54 +87,91 @@ pub(crate) fn span_of(request: &HttpRequest) -> Option<Arc<RequestSpan>> {
     request.extensions().get().cloned()
 }
 
+/// A publish that has passed the checks of this node.
+pub(super) struct Admitted {
+    pub user: UserId,
+    pub publish: Publish,
+}
+
 impl Publisher<'_> {
     /// Publishes one parsed item and records its metrics.
     pub async fn publish(&self, read: Result<(UserId, Publish), BodyError>) -> Result<Published, Problem> {
         let started = clock::monotonic();
-        let published = match read {
-            Ok((user, mut publish)) => {
-                let warnings = publish.take_warnings().iter().map(ToString::to_string).collect();
-                match self.api.limits.publish(self.caller) {
-                    Ok(()) if self.run == Run::Dry => {
-                        let tried = self.dry_run(user, publish).await.map_err(|problem| problem.with("dry_run", true))?;
-                        return Ok(Published { warnings, ..tried });
-                    }
-                    Ok(()) => self.execute(user, publish).await.map(|published| Published { warnings, ..published }),
-                    Err(problem) => Err(problem),
-                }
-            }
-            Err(error) => Err(error.into()),
-        };
-        if self.run == Run::Real {
-            count(&published, clock::monotonic().saturating_duration_since(started));
-        }
-        published
+        let admitted = self.admit(read)?;
+        let committed = OptionFuture::from(self.command_for(&admitted).map(|command| self.api.users.call(command))).await;
+        self.finish(admitted, committed, started).await
     }
 
-    async fn execute(&self, user: UserId, publish: Publish) -> Result<Published, Problem> {
-        match publish {
-            Publish::Standard(engagement, _) => {
-                check_offerable(self.api, &engagement)?;
-                let id = engagement.id.clone();
-                let command = Command::Publish { user: user.clone(), engagement: Arc::clone(&engagement) };
-                let Applied { reply: Reply::Publish(reply), .. } = self.api.call(command).await? else {
-                    return Err(Problem::new(Code::Internal, "unexpected ledger reply to a publish"));
-                };
-                let reply = self.resolve_equivalent(&user, &engagement, reply).await;
-                if let Some(span) = &self.span {
-                    span.published(&user, &id, &reply);
-                }
-                to_response(user, id, reply)
+    /// Checks an item, and counts it against the caller's rate limit.
+    pub(super) fn admit(&self, read: Result<(UserId, Publish), BodyError>) -> Result<Admitted, Problem> {
+        let check = || {
+            let (user, publish) = read?;
+            self.api.limits.publish(self.caller)?;
+            if let Publish::Standard(engagement, _) = &publish {
+                check_offerable(self.api, engagement).map_err(|problem| self.mark_dry_run(problem))?;
             }
-            Publish::FireAndForget(notice) => Ok(sent(self.api.notice(&user, &notice).await?)),
+            Ok(Admitted { user, publish })
+        };
+        check().inspect_err(|problem: &Problem| self.count(problem.code().name()))
+    }
+
+    /// Returns the command to commit. A notice and a dry run have none.
+    pub(super) fn command_for(&self, Admitted { user, publish }: &Admitted) -> Option<Command> {
+        let (Publish::Standard(engagement, _), Run::Real) = (publish, self.run) else { return None };
+        Some(Command::Publish { user: user.clone(), engagement: Arc::clone(engagement) })
+    }
+
+    /// Completes a publish, given the result of its command.
+    pub(super) async fn finish(
+        &self,
+        Admitted { user, mut publish }: Admitted,
+        committed: Option<Result<Applied, CallError>>,
+        started: Instant,
+    ) -> Result<Published, Problem> {
+        let warnings = publish.take_warnings().iter().map(ToString::to_string).collect();
+        let published = match (self.run, publish) {
+            (Run::Dry, publish) => self.dry_run(user, publish).await.map_err(|problem| self.mark_dry_run(problem)),
+            (Run::Real, Publish::Standard(engagement, _)) => self.respond(user, &engagement, committed).await,
+            (Run::Real, Publish::FireAndForget(notice)) => self.api.notice(&user, &notice).await.map(sent),
+        };
+        let published = published.inspect_err(|problem| self.count(problem.code().name()))?;
+        self.count(published.status);
+        if self.run == Run::Real {
+            histogram!(PUBLISH_SECONDS).record(clock::monotonic().saturating_duration_since(started));
         }
+        Ok(Published { warnings, ..published })
+    }
+
+    async fn respond(
+        &self,
+        user: UserId,
+        engagement: &Engagement,
+        committed: Option<Result<Applied, CallError>>,
+    ) -> Result<Published, Problem> {
+        let Some(Applied { reply: Reply::Publish(reply), .. }) = committed.transpose().map_err(|error| self.api.unavailable(error))? else {
+            return Err(Problem::new(Code::Internal, "unexpected ledger reply to a publish"));
+        };
+        let reply = self.resolve_equivalent(&user, engagement, reply).await;
+        if let Some(span) = &self.span {
+            span.published(&user, &engagement.id, &reply);
+        }
+        to_response(user, engagement.id.clone(), reply)
+    }
+
+    fn count(&self, status: &'static str) {
+        if self.run == Run::Real {
+            counter!(PUBLISHES_TOTAL, "status" => status).increment(1);
+        }
+    }
+
+    fn mark_dry_run(&self, problem: Problem) -> Problem {
+        if self.run == Run::Dry { problem.with("dry_run", true) } else { problem }
     }
 
     /// Performs a dry run: gets the ledger's reply without changing any state.
     async fn dry_run(&self, user: UserId, publish: Publish) -> Result<Published, Problem> {
         let published = match publish {
             Publish::Standard(engagement, _) => {
-                check_offerable(self.api, &engagement)?;
                 let reply = self.api.read.try_publish(&self.api.now_known_as(&user).await?, &engagement).await?;
                 let reply = self.resolve_equivalent(&user, &engagement, reply).await;
                 let is_queued = matches!(reply, PublishReply::Queued { .. });
@@ -172,18 +211,6 @@ impl Publisher<'_> {
 
 fn sent(devices: u32) -> Published {
     Published { status: "sent", devices: Some(devices), ..Published::default() }
-}
-
-/// Records the metrics of a publish.
-fn count(published: &Result<Published, Problem>, took: Duration) {
-    let status = match published {
-        Ok(published) => published.status,
-        Err(problem) => problem.code().name(),
-    };
-    counter!(PUBLISHES_TOTAL, "status" => status).increment(1);
-    if published.is_ok() {
-        histogram!(PUBLISH_SECONDS).record(took.as_secs_f64());
-    }
 }
 
 fn to_response(user: UserId, id: EngagementId, reply: PublishReply) -> Result<Published, Problem> {

@@ -3,6 +3,7 @@
 //! A [`command::Command`] goes in, and a [`reply::Reply`] and a list of [`effect::Effect`]s come out. Read-only queries
 //! return the types in [`view`]. [`version`] defines the rule version gates, and `classification` which commands force
 //! an upgrade. `content` packs an engagement, and `extensible` adds stored fields without breaking older versions.
+//! `repeats` removes equal payloads from a list of commands.
 
 pub mod command;
 mod classification;
@@ -18,6 +19,7 @@ pub mod view;
 pub mod window;
 pub(super) mod content;
 pub(crate) mod extensible;
+pub(crate) mod repeats;
 
 // The names that most of the ledger uses.
 pub(super) use self::command::{Ack, Attach, By, Command, Key};

@@ -757,6 +757,9 @@ impl Version {
 
 // Rule version 12 and later.
 impl Version {
+    /// Log entries and forwarded calls that contain each payload once.
+    pub(crate) const SHARED_PAYLOADS: Version = Version::TWELFTH;
+
     /// A tour with `record_stops` collects responses as soon as it is saved, instead of from its first response.
     pub(crate) fn expects_recorded_stops(self) -> bool {
         self >= Version::TWELFTH

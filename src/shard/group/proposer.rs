@@ -393,7 +393,7 @@ impl Proposer {
         if advance.is_none() && self.parts.queue.held_until().is_some_and(|until| until > now) {
             return false;
         }
-        let waiting = self.parts.queue.take(self.parts.tuning.entry_commands_max, self.parts.tuning.entry_bytes_max);
+        let waiting = self.parts.queue.take(self.parts.tuning.entry_commands_max, self.parts.tuning.entry_bytes_max, self.version);
         if advance.is_none() && waiting.is_empty() {
             return false;
         }
@@ -504,7 +504,7 @@ impl Proposer {
         }
         let (responder, result) = ProgressResponder::<TypeConfig, WriteResult>::complete_only();
         // Bind the write to this term, so that it cannot enter a later term ahead of that term's takeover.
-        let write = self.parts.raft.write(Data::Commands(batch)).with_leader(CommittedLeader::new(term)).responder(responder);
+        let write = self.parts.raft.write(Data::of(batch, self.version)).with_leader(CommittedLeader::new(term)).responder(responder);
         if let Err(error) = write.await {
             // The responder was dropped, which fails the in-flight entry.
             debug!(shard = self.parts.shard.0, %error, "the group has stopped");

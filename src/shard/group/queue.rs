@@ -4,7 +4,7 @@
 //! A command may wait for a tick of the node's [`CommitClock`]. Quiet commands, which no client waits for, always wait
 //! for a later deadline. The first command that is due takes the others along, so the order never changes.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::mem;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
@@ -14,6 +14,8 @@ use tokio::sync::{Notify, oneshot};
 use super::commit_clock::CommitClock;
 use crate::interfaces::{Done, ProposeError};
 use crate::ledger::Command;
+use crate::ledger::model::repeats::published_payload;
+use crate::ledger::model::version::Version;
 use crate::shard::config::Tuning;
 use crate::shard::types::command_bytes;
 use crate::util::clock;
@@ -156,21 +158,25 @@ impl Queue {
         mem::take(&mut self.waiting().readers)
     }
 
-    /// Takes the oldest commands, as many as fit in one entry.
-    pub fn take(&self, commands_max: usize, bytes_max: u64) -> Vec<Queued> {
+    /// Takes the oldest commands, as many as fit in one entry under the rules of `version`.
+    pub fn take(&self, commands_max: usize, bytes_max: u64, version: Version) -> Vec<Queued> {
         let mut waiting = self.waiting();
+        // Payloads are compared only if that can make a difference.
+        let shares_payloads = version >= Version::SHARED_PAYLOADS && waiting.bytes > bytes_max;
+        let mut payloads = BTreeSet::new();
         let mut count = 0;
         let mut bytes = 0;
         for queued in waiting.commands.iter().take(commands_max) {
-            bytes += queued.bytes;
+            let repeated = published_payload(&queued.command).filter(|payload| shares_payloads && !payloads.insert(&payload[..]));
+            bytes += queued.bytes - repeated.map_or(0, |payload| payload.len() as u64);
             if bytes > bytes_max && count > 0 {
-                bytes -= queued.bytes;
                 break;
             }
             count += 1;
         }
-        waiting.bytes -= bytes;
-        waiting.commands.drain(..count).collect()
+        let taken: Vec<Queued> = waiting.commands.drain(..count).collect();
+        waiting.bytes -= taken.iter().map(|queued| queued.bytes).sum::<u64>();
+        taken
     }
 
     /// Whether the queued commands would fill an entry.
@@ -215,6 +221,7 @@ mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering};
 
     use super::*;
+    use crate::ledger::model::engagement::{Engagement, Payload};
     use crate::ledger::model::ids::{DeviceId, EngagementId, UserId};
 
     fn queue_with(tuning: &Tuning) -> Queue {
@@ -258,6 +265,17 @@ mod tests {
     }
 
     #[test]
+    fn shared_payload_counts_once_from_rules_12() {
+        let engagement = Arc::new(Engagement::new(EngagementId::parse("tour").unwrap(), Payload(vec![b'1'; 4_000].into())));
+        let publish = Command::Publish { user: UserId::parse("ann").unwrap(), engagement };
+        let queue = queue_with(&Tuning::default());
+        (0..30).for_each(|_| queue.push(publish.clone(), counting(&Arc::default())));
+        assert_eq!(queue.take(256, 10_000, Version::ELEVENTH).len(), 2);
+        assert_eq!(queue.take(256, 10_000, Version::TWELFTH).len(), 28);
+        assert_eq!(queue.waiting().bytes, 0);
+    }
+
+    #[test]
     fn byte_limits_apply_to_queue_and_entries() {
         let bytes = command_bytes(&forget("u"));
         let queue = queue_with(&Tuning { queue_bytes_max: 3 * bytes, ..Tuning::default() });
@@ -266,9 +284,9 @@ mod tests {
             queue.push(forget("u"), counting(&rejected));
         }
         assert_eq!((queue.len(), rejected.load(Ordering::SeqCst)), (3, 1));
-        assert_eq!(queue.take(256, 2 * bytes).len(), 2);
-        assert_eq!(queue.take(256, bytes - 1).len(), 1, "an oversized command gets its own entry");
-        assert_eq!(queue.take(256, u64::MAX).len(), 0);
+        assert_eq!(queue.take(256, 2 * bytes, Version::NEWEST).len(), 2);
+        assert_eq!(queue.take(256, bytes - 1, Version::NEWEST).len(), 1, "an oversized command gets its own entry");
+        assert_eq!(queue.take(256, u64::MAX, Version::NEWEST).len(), 0);
         assert_eq!(queue.waiting().bytes, 0);
     }
 }

@@ -49,6 +49,9 @@ fn encode_as<T: Serialize>(version: u8, key: &[u8], value: &T) -> Vec<u8> {
 pub fn encode_entry(key: &[u8], entry: &Entry) -> Vec<u8> {
     let needed = match &entry.payload {
         EntryPayload::Normal(Data::Commands(batch)) => batch.commands.iter().map(Command::version).max(),
+        EntryPayload::Normal(Data::SharedPayloads(batch, _)) => {
+            batch.commands.iter().map(Command::version).chain([Version::SHARED_PAYLOADS]).max()
+        }
         EntryPayload::Normal(Data::Opaque(_)) | EntryPayload::Blank | EntryPayload::Membership(_) => None,
     };
     let newer_by = needed.map_or(0, |needed| needed.0 - Version::RELEASED.0);

@@ -19,7 +19,7 @@ use crate::ledger::responses::{ResponseChange, StorageEffects};
 use crate::ledger::storage::snapshot::{Restore, View};
 use crate::ledger::{Applied, Command, Ledger};
 use crate::shard::snapshot::format::ReadError;
-use crate::shard::types::{Batch, Data, Replies};
+use crate::shard::types::{Data, Replies};
 use crate::telemetry::names;
 use crate::util::clock;
 use crate::util::throttle::LogThrottle;
@@ -214,14 +214,12 @@ fn report_eviction(count: u64) {
 
 impl Content for LedgerCell {
     fn apply(&self, data: Data, proposed: Proposed) -> io::Result<Replies> {
-        let Data::Commands(Batch { at, commands }) = data else {
-            return Err(io::Error::other("shard log contains a metadata group entry"));
-        };
+        let (at, commands) = data.into_commands()?;
         let at = if mutant!(OwnClockInApply) { LedgerTime(clock::wall_ms()) } else { at };
         let mut ledger = self.ledger();
         let before = totals(&ledger);
         let mut losses = FeedLosses::default();
-        let applied = commands.iter().map(|command| self.apply_command(&mut ledger, command.clone(), at, &mut losses)).collect();
+        let applied = commands.into_iter().map(|command| self.apply_command(&mut ledger, command, at, &mut losses)).collect();
         if proposed == Proposed::Here {
             for ((counter, after), before) in self.outcome_counters.iter().zip(totals(&ledger)).zip(before) {
                 counter.increment(after - before);
@@ -318,6 +316,7 @@ mod tests {
     use crate::ledger::model::ids::{EngagementId, UserId};
     use crate::ledger::model::limits::Settings;
     use crate::ledger::outcomes::outcome::{NoticeOutcome, Outcome};
+    use crate::shard::types::Batch;
 
     fn user(number: u64) -> UserId {
         // Long, distinct IDs keep the outcomes from compressing too well.

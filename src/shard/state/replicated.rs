@@ -40,7 +40,7 @@ impl Content for Opaque {
     fn apply(&self, data: Data, _: Proposed) -> io::Result<Replies> {
         match data {
             Data::Opaque(command) => Ok(Replies::Opaque(self.0.apply(&command))),
-            Data::Commands(_) => Err(io::Error::other("metadata group log contains a shard entry")),
+            Data::Commands(_) | Data::SharedPayloads(..) => Err(io::Error::other("metadata group log contains a shard entry")),
         }
     }
 

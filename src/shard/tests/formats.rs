@@ -13,8 +13,10 @@ use openraft::raft::{TransferLeaderError, TransferLeaderRequest, TransferLeaderR
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::support::publish;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::version::Version;
 use crate::shard::log::record::{self, HEAD_BYTES};
 use crate::shard::replication::rejoin_guard::LeftAt;
 use crate::shard::replication::wire::{self, GroupRejection, Kind};
@@ -113,6 +115,18 @@ fn append_messages_keep_their_bytes() {
     assert_eq!(partial.into_result(&request), Ok(Ok(Some(id(6)))));
     let from_the_start = AppendEntriesRequest { prev_log_id: None, ..request };
     assert_eq!(WireAppendResponse::Conflict.into_result(&from_the_start), Err(GroupRejection::Unreadable));
+}
+
+#[test]
+fn entry_shares_payloads_only_from_record_version_13() {
+    let commands = vec![publish("ann", "tour"), publish("bob", "tour")];
+    for (rules, record_version) in [(Version::ELEVENTH, 2), (Version::TWELFTH, 13)] {
+        let data = Data::of(Batch { at: LedgerTime(9), commands: Arc::new(commands.clone()) }, rules);
+        let stored = record::encode_entry(b"key", &Entry { log_id: id(6), payload: EntryPayload::Normal(data) });
+        assert_eq!(stored[0], record_version);
+        let EntryPayload::Normal(decoded) = record::decode::<Entry>(b"key", &stored).unwrap().payload else { panic!("no commands") };
+        assert_eq!(decoded.into_commands().unwrap(), (LedgerTime(9), commands.clone()));
+    }
 }
 
 #[test]

@@ -5,5 +5,6 @@ pub mod responses;
 mod triggers;
 mod audiences;
 mod imports;
+pub mod bulk;
 mod experiments;
 mod requests;

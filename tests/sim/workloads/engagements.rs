@@ -69,7 +69,8 @@ impl Engagement {
         if user != self.user {
             body.as_object_mut().expect("the body is a JSON object").remove("not_before");
         }
-        body["payload"]["for"] = json!(user);
+        // Half of the users get the same payload, so that log entries have both shared and separate ones.
+        body["payload"]["for"] = json!(if user.bytes().last().is_some_and(|digit| digit % 2 == 0) { "many" } else { user });
         Engagement { user: user.to_owned(), id: self.id.clone(), body }
     }
 
