@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use metrics::counter;
 use openraft::async_runtime::watch::WatchReceiver;
-use openraft::{Config, SnapshotPolicy, WatchChangeHandle};
+use openraft::{Config, SnapshotPolicy};
 use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinHandle;
 use tracing::warn;
@@ -37,7 +37,7 @@ use crate::shard::snapshot::store::SnapshotStore;
 use crate::shard::state::content::Content;
 use crate::shard::state::ledger_cell::LedgerCell;
 use crate::shard::state::spill::OutcomeFiles;
-use crate::shard::types::{Metrics, Node, SnapshotMeta, TypeConfig, Vote, group_name};
+use crate::shard::types::{Metrics, Node, SnapshotMeta, Vote, group_name};
 use crate::telemetry::names;
 use crate::util::blocking;
 use crate::util::throttle::LogThrottle;
@@ -121,7 +121,7 @@ pub struct RaftGroup {
 /// Background tasks to stop with the group.
 struct Running {
     maintenance: Option<JoinHandle<()>>,
-    leader_watch: WatchChangeHandle<TypeConfig>,
+    leader_watch: JoinHandle<()>,
 }
 
 /// Builds the openraft configuration.
@@ -307,14 +307,14 @@ impl RaftGroup {
     /// Stops openraft and the maintenance task. Idempotent. After a timeout, the shutdown continues in the background
     /// (see [`RaftGroup::has_ended`]).
     pub async fn stop(&self, timeout: Duration) {
-        let Some(Running { maintenance, mut leader_watch }) = self.running.lock().expect("lock poisoned").take() else { return };
+        let Some(Running { maintenance, leader_watch }) = self.running.lock().expect("lock poisoned").take() else { return };
         if let Some(maintenance) = maintenance {
             maintenance.abort();
         }
         if !self.has_ended(timeout).await {
             warn!(shard = group_name(self.id), "the group did not stop in time");
         }
-        leader_watch.close().await;
+        leader_watch.abort();
         // A snapshot build may outlive the group.
         let snapshots = self.snapshots.clone();
         let closing = blocking::run(move || snapshots.close());
@@ -329,23 +329,29 @@ impl RaftGroup {
     }
 }
 
-/// Watches the term in which this node leads, if any.
-fn watch_leadership(id: ShardId, raft: &Raft) -> (WatchChangeHandle<TypeConfig>, watch::Receiver<Option<u64>>) {
+/// Watches the term in which this node leads, if any. `Raft::on_leader_change` would wake a task several times per
+/// entry, because it watches all metrics.
+fn watch_leadership(id: ShardId, raft: &Raft) -> (JoinHandle<()>, watch::Receiver<Option<u64>>) {
     let (sender, leading) = watch::channel(None);
-    let sender = Arc::new(sender);
-    let (won, lost) = (sender.clone(), sender);
     let elections = counter!(names::SHARD_ELECTIONS_TOTAL, "shard" => group_name(id));
-    let handle = raft.on_leader_change(
-        move |leader| {
-            elections.increment(1);
-            won.send_replace(Some(leader.term));
-            std::future::ready(())
-        },
-        move |_leader| {
-            lost.send_replace(None);
-            std::future::ready(())
-        },
-    );
+    let mut metrics = raft.server_metrics();
+    let handle = tokio::spawn(async move {
+        loop {
+            let term = {
+                let server = metrics.borrow_and_update();
+                let leader = server.vote.leader_id;
+                (server.state.is_leader() && server.vote.committed && leader.voted_for == server.id).then_some(leader.term)
+            };
+            if sender.send_if_modified(|current| std::mem::replace(current, term) != term) && term.is_some() {
+                elections.increment(1);
+            }
+            if metrics.changed().await.is_err() {
+                break;
+            }
+        }
+        // openraft reports no last state if it panics.
+        sender.send_replace(None);
+    });
     (handle, leading)
 }
 
