@@ -133,7 +133,7 @@ test(`random faults and page kills lose no completion and repeat no survey (seed
 
   async function runRounds() {
     while (!failures.length && started < ROUNDS + (missingCases().length ? EXTRA_ROUNDS : 0)) {
-      const round = new Round(`seed-${SEED}-round-${++started}`);
+      const round = new Round(`seed-${SEED}-round-${++started}`, started > ROUNDS && counts.get(CASES.late) === 0);
       try {
         await withDevices(round.user, (phone, laptop) => round.run(phone, laptop));
         for (const name of round.cases) counts.set(name, counts.get(name) + 1);
@@ -163,15 +163,17 @@ class Round {
   #wentBack = new Set();
   #hasFailingStore = new Set();
 
-  constructor(user) {
+  /** With `seeksLate`, the user completes on the phone and closes on the laptop, which the rarest case needs. */
+  constructor(user, seeksLate) {
     this.user = user;
+    this.seeksLate = seeksLate;
   }
 
   async run(phone, laptop) {
     await openSurvey(phone);
     // A user is more likely to close a survey that asks for the second time.
-    await this.#visit(phone, ["complete", "complete", "complete", "complete", "close", "leave"]);
-    await this.#visit(laptop, ["complete", "complete", "close", "close", "close"]);
+    await this.#visit(phone, this.seeksLate ? ["complete"] : ["complete", "complete", "complete", "complete", "close", "leave"]);
+    await this.#visit(laptop, this.seeksLate ? ["close"] : ["complete", "complete", "close", "close", "close"]);
     await this.#visit(this.#pick([phone, laptop]), ["complete", "close", "leave"]);
     for (const device of this.#pick([[phone, laptop], [laptop, phone]])) {
       this.#record(`${device.name}: reconnect`);
