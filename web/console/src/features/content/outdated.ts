@@ -39,8 +39,11 @@ export function trackSources(before: Sources, payload: unknown): Sources {
   const sources: Sources = {};
   for (const { key, original } of translationsOf(payload)) sources[key] = [...(sources[key] ?? []), original];
   for (const [key, originals] of Object.entries(sources)) {
-    const earlier = before[key];
-    if (earlier?.some((original) => !originals.includes(original))) sources[key] = earlier;
+    const earlier = before[key] ?? [];
+    // A duplicated question shares its translations with the first one, whose original stays.
+    const isCopyRewritten =
+      new Set(earlier).size < earlier.length && originals.some((original) => !earlier.includes(original));
+    if (isCopyRewritten || earlier.some((original) => !originals.includes(original))) sources[key] = earlier;
   }
   return sources;
 }

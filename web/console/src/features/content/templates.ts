@@ -1,5 +1,5 @@
 import type { Definition, Engagement } from "@/api/types";
-import { CHECKLIST, type Payload, type Question, type Score } from "./payload";
+import { CHECKLIST, type ChoiceQuestion, type Payload, type Question, type Score } from "./payload";
 
 export interface Template {
   id: string;
@@ -22,6 +22,10 @@ function openedByUser({ definition, ...rest }: Template): Template {
 
 function openedByLink({ definition, ...rest }: Template): Template {
   return { ...rest, definition: { ...definition, automatic: false } };
+}
+
+function afterEvent(event: string, { definition, ...rest }: Template): Template {
+  return { ...rest, definition: { ...definition, trigger: { event } } };
 }
 
 function view(payload: Payload, options?: Partial<Engagement>): Engagement {
@@ -52,6 +56,45 @@ const ces = survey(
 );
 const choices = ["Dark mode", "Exports", "A mobile app"].map((text, index) => ({ id: `choice_${index + 1}`, text }));
 const poll = survey({ id: "poll", type: "one", title: "What should we build next?", choices, other: true });
+
+const toChoices = (texts: Record<string, string>): ChoiceQuestion["choices"] =>
+  Object.entries(texts).map(([id, text]) => ({ id, text }));
+const fit = survey(
+  {
+    id: "fit",
+    type: "one",
+    title: "How would you feel if you could no longer use our product?",
+    choices: toChoices({ very: "Very disappointed", somewhat: "Somewhat disappointed", not: "Not disappointed" }),
+  },
+  { ...comment("What is the main benefit that you get from it?"), id: "benefit" },
+  { ...comment("How could we improve it for you?"), id: "improve" },
+);
+const reasons = toChoices({
+  price: "It costs too much",
+  features: "A feature is missing",
+  usability: "It is hard to use",
+  switched: "I am switching to another product",
+  unneeded: "I no longer need it",
+});
+// A user who cancels may not return, so it waits for neither the cap nor the other surveys.
+const cancellation = view(
+  {
+    kind: "survey",
+    questions: [
+      {
+        id: "reason",
+        type: "one",
+        title: "What is your main reason for cancelling?",
+        choices: reasons,
+        other: true,
+        shuffle: true,
+      },
+      comment("What could we have done better?"),
+    ],
+    thanks: "Thank you!",
+  },
+  { priority: 50 },
+);
 const feedback = view({
   kind: "survey",
   questions: [{ id: "feedback", type: "text", title: "What would you like to tell us?", max: 1000 }],
@@ -109,6 +152,13 @@ export const TEMPLATE_GROUPS = {
     template("csat", "CSAT survey", "Rate satisfaction with five stars.", csat),
     template("ces", "Effort survey (CES)", "Find out how easy a task was.", ces),
     template("poll", "Poll", "Ask one question with a few choices.", poll),
+    template("fit", "Product-market fit", "Find out how many users would miss your product.", fit),
+    afterEvent(
+      "subscription_cancelled",
+      ignoringCap(
+        template("cancellation", "Cancellation reasons", "Ask users why they leave, when they cancel.", cancellation),
+      ),
+    ),
     openedByUser(template("feedback", "Feedback button", "Opens whenever a user clicks your button.", feedback)),
     openedByLink(template("email", "Email survey", "Send personal links. It is not shown in your app.", email)),
   ],

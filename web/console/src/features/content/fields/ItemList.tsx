@@ -1,4 +1,4 @@
-import { ArrowDown, ArrowUp, Plus, Trash2 } from "lucide-react";
+import { ArrowDown, ArrowUp, Copy, Plus, Trash2 } from "lucide-react";
 import { type ReactNode, useContext, useRef } from "react";
 import { flushSync } from "react-dom";
 import { Button, IconButton } from "@/ui/Button";
@@ -16,6 +16,8 @@ export interface ItemListProps<T> {
   add: Record<string, () => NoInfer<T>>;
   /** Selects the items that stay at the end of the list when another is added. */
   staysLast?: (item: T) => boolean;
+  /** Returns the copy of an item and its position. Without it, items cannot be duplicated. */
+  copy?: (item: T) => { item: T; index: number };
   isLocked?: boolean;
   canMove?: boolean;
   layout?: "rows" | "boxes" | "cards";
@@ -26,7 +28,7 @@ const FIRST_FIELD = "input, select";
 
 /** A list whose items can be added, moved, removed and restored. The focus follows each change. */
 export function ItemList<T>(props: ItemListProps<T>): ReactNode {
-  const { list, noun, min = 0, max = 20, add, canMove = true, layout = "boxes", children } = props;
+  const { list, noun, min = 0, max = 20, add, copy, canMove = true, layout = "boxes", children } = props;
   const { isVariant } = useContext(ContentContext);
   const isLocked = props.isLocked || (isVariant && !/\.(next|except)$/.test(list.path));
   const items = list.value;
@@ -42,8 +44,13 @@ export function ItemList<T>(props: ItemListProps<T>): ReactNode {
     item?.querySelector(":scope > details")?.setAttribute("open", "");
     (item?.querySelector<HTMLElement>(selector) ?? root.current?.querySelector("button"))?.focus();
   }
-  function insert(item: T): void {
-    const index = items.findLastIndex((other) => !props.staysLast?.(other)) + 1;
+  function insert({
+    item,
+    index = items.findLastIndex((other) => !props.staysLast?.(other)) + 1,
+  }: {
+    item: T;
+    index?: number;
+  }): void {
     change(items.toSpliced(index, 0, item), index, FIRST_FIELD);
   }
   function remove(item: T, index: number): void {
@@ -73,6 +80,14 @@ export function ItemList<T>(props: ItemListProps<T>): ReactNode {
             <div className="content-actions">
               {canMove && moveButton(item.value, index, "up")}
               {canMove && moveButton(item.value, index, "down")}
+              {copy && (
+                <IconButton
+                  icon={Copy}
+                  label={`Duplicate ${noun} ${index + 1}`}
+                  disabled={items.length >= max}
+                  onClick={() => insert(copy(item.value))}
+                />
+              )}
               <IconButton
                 icon={Trash2}
                 label={`Remove ${noun} ${index + 1}`}
@@ -86,7 +101,7 @@ export function ItemList<T>(props: ItemListProps<T>): ReactNode {
       {!isLocked && items.length < max && (
         <div className="row">
           {Object.entries(add).map(([label, create]) => (
-            <Button key={label} onClick={() => insert(create())}>
+            <Button key={label} onClick={() => insert({ item: create() })}>
               <Plus /> <span className="visually-hidden">Add</span> {label}
             </Button>
           ))}

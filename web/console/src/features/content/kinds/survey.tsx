@@ -12,6 +12,7 @@ import { StepList } from "../fields/StepList";
 import type { Question, Survey } from "../payload";
 import { inspectQuestion, newQuestion, QuestionFields, TYPE_LABELS } from "../questions";
 import { repairPages } from "../questions/branches";
+import { copyQuestion } from "../questions/copies";
 import { optionalText, type TextEntry, withPrefix } from "../texts";
 
 const ADD_BUTTONS = Object.fromEntries(
@@ -55,6 +56,7 @@ export function SurveyFields(survey: Binding<Survey>): ReactNode {
           list={{ ...questions, set: (list) => questions.set(repairPages(list)) }}
           noun="question"
           add={ADD_BUTTONS}
+          copy={(question) => copyQuestion(question, questions.value, isLocked)}
           describe={describe}
         >
           {(question) => <QuestionFields key={question.value.id} question={question} all={survey.value.questions} />}

@@ -1,6 +1,7 @@
-import { type ReactNode, useContext } from "react";
-import { plural } from "@/lib/format";
+import { type ClipboardEvent, type ReactNode, useContext, useState } from "react";
+import { formatList, plural } from "@/lib/format";
 import { Checkbox } from "@/ui/Field";
+import { Notice } from "@/ui/Notice";
 import { at, type Binding, itemsOf } from "../binding";
 import { errorIf, type Inspection } from "../checks";
 import { ContentContext } from "../fields/context";
@@ -9,6 +10,7 @@ import { FlagInput, IntegerInput, TextInput } from "../fields/inputs";
 import { newId } from "../ids";
 import type { ChoiceQuestion } from "../payload";
 import { requiredText, type TextEntry } from "../texts";
+import { CHOICES_MAX, insertChoices, splitPasted } from "./copies";
 
 type Choice = ChoiceQuestion["choices"][number];
 
@@ -39,20 +41,36 @@ export function inspectChoice(question: Binding<ChoiceQuestion>): Inspection {
 }
 
 export function ChoiceFields(question: Binding<ChoiceQuestion>): ReactNode {
-  const { isLocked, isVariant } = useContext(ContentContext);
+  const { isLocked, isVariant, original } = useContext(ContentContext);
+  const list = at(question, "choices");
+  const [omitted, setOmitted] = useState<string[]>([]);
   const count = countSelectable(question.value);
   const isMultiple = question.value.type === "some";
   const hasExclusive = question.value.choices.some(isExclusive);
   const add = { Choice: newChoice, ...(isMultiple && !hasExclusive && { "“None of these”": newNoneChoice }) };
+  function paste(event: ClipboardEvent, index: number): void {
+    const texts = splitPasted(event.clipboardData.getData("text/plain"));
+    const input = event.target;
+    if (isVariant || texts.length < 2 || !(input instanceof HTMLInputElement)) return;
+    event.preventDefault();
+    const isReplaced = input.selectionStart === 0 && input.selectionEnd === input.value.length;
+    const result = insertChoices(list.value, texts, {
+      start: isReplaced ? index : index + 1,
+      isReplaced,
+      lang: original,
+    });
+    list.set(result.choices);
+    setOmitted(result.omitted);
+  }
   return (
     <>
       <h3>Choices</h3>
       {isLocked && (
         <p className="muted small">A renamed choice keeps its answers. Add a new choice to count from zero.</p>
       )}
-      <ItemList list={at(question, "choices")} noun="choice" layout="rows" min={2} add={add} staysLast={isExclusive}>
+      <ItemList list={list} noun="choice" layout="rows" min={2} max={CHOICES_MAX} add={add} staysLast={isExclusive}>
         {(choice, index) => (
-          <div className="content-choice">
+          <div className="content-choice" onPaste={(event) => paste(event, index)}>
             <TextInput entry={choiceText(choice, index)} hideLabel />
             {/* JSON can leave the flag on a single choice, where the author must be able to clear it. */}
             {(isMultiple || choice.value.exclusive) && (
@@ -66,6 +84,13 @@ export function ChoiceFields(question: Binding<ChoiceQuestion>): ReactNode {
           </div>
         )}
       </ItemList>
+      {list.value.length < CHOICES_MAX
+        ? !isVariant && <p className="muted small">To add several choices, paste a list with one per line.</p>
+        : omitted.length > 0 && (
+            <Notice tone="warning">
+              A question can have at most {CHOICES_MAX} choices. Left out: {formatList(omitted)}.
+            </Notice>
+          )}
       {hasExclusive && (
         <p className="muted small">
           An exclusive choice clears the other choices, satisfies the minimum and is not shuffled.
