@@ -4,7 +4,7 @@ import { fetchSettings } from "@/api/settings";
 import { asBuiltIn, isKind, type Theme } from "@/features/content/payload";
 import { TEMPLATES } from "@/features/content/templates";
 import { findCampaign, findEditable } from "@/features/history/stored";
-import { RECORD_MAX } from "@/features/targeting/form";
+import { isEventProperty, RECORD_MAX } from "@/features/targeting/form";
 import { findRecord } from "@/features/unsaved/choice";
 import { adoptTabWork, type OpenWork, restoreWork } from "./useWork";
 import { type Source, startWork, type Work, workKey } from "./work";
@@ -68,6 +68,7 @@ async function recordedBySurveys(): Promise<string[]> {
   const counts = new Map<string, number>();
   for (const name of names) counts.set(name, (counts.get(name) ?? 0) + 1);
   return [...counts]
+    .filter(([name]) => !isEventProperty(name))
     .sort(([, a], [, b]) => b - a)
     .slice(0, RECORD_MAX)
     .map(([name]) => name);

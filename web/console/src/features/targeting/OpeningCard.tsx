@@ -3,7 +3,7 @@ import { escapeHtml } from "@/lib/snippets";
 import { CopyableText } from "@/ui/Button";
 import { Segmented, Select } from "@/ui/Field";
 import { Card } from "@/ui/Page";
-import type { TargetingStepProps } from "./form";
+import { type TargetingStepProps, withTriggerKind } from "./form";
 
 const WAYS = { automatic: "Automatically", both: "Automatically and on request", request: "Only on request" };
 const REQUESTS = { once: "Until the user has completed it", repeat: "Any number of times" };
@@ -14,7 +14,7 @@ export function OpeningCard({ id, form, onChange }: TargetingStepProps & { id: s
   function setWay(way: keyof typeof WAYS): void {
     const on_request = way === "automatic" ? undefined : (form.on_request ?? "once");
     if (way !== "request") onChange({ ...form, on_request, automatic: undefined });
-    else onChange({ ...form, on_request, automatic: false, trigger: { ...form.trigger, kind: "none" } });
+    else onChange({ ...withTriggerKind(form, "none"), on_request, automatic: false });
   }
   return (
     <Card title="Opening" description="A user can request a campaign, for example with a feedback button.">

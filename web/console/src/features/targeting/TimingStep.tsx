@@ -6,9 +6,10 @@ import { OptionalCard } from "@/ui/Optional";
 import { Card } from "@/ui/Page";
 import { describeTrigger, isUserPaced, QUOTAS } from "./describe";
 import { EventField } from "./events";
-import { buildTrigger, REPEAT_PRESETS, type TargetingStepProps } from "./form";
+import { buildTrigger, REPEAT_PRESETS, type TargetingStepProps, withTriggerKind } from "./form";
 import { bindFields, CheckedField, DurationField } from "./inputs";
 import { OpeningCard } from "./OpeningCard";
+import { EventProperties } from "./RecordCard";
 import { RuleBuilder } from "./rules/RuleBuilder";
 import { splitDuration } from "./values";
 
@@ -64,7 +65,12 @@ function TriggerCard({ form, onChange, definition }: TargetingStepProps): ReactN
   const trigger = buildTrigger(form.trigger, null, problems);
   return (
     <Card title="Trigger">
-      <Segmented label="Show it" options={{ none: "Immediately", event: "After an event" }} {...bind("kind")} />
+      <Segmented
+        label="Show it"
+        options={{ none: "Immediately", event: "After an event" }}
+        {...bind("kind")}
+        onChange={(kind) => onChange(withTriggerKind(form, kind))}
+      />
       {trigger ? (
         <>
           <div className="fields">
@@ -93,6 +99,7 @@ function TriggerCard({ form, onChange, definition }: TargetingStepProps): ReactN
             {...bind("match")}
           />
           {problems.length === 0 && <p className="targeting-sentence">Shown {describeTrigger(trigger)}.</p>}
+          <EventProperties {...{ form, onChange, definition }} />
         </>
       ) : (
         <p className="muted">Shown without waiting for an event.</p>

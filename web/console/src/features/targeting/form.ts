@@ -28,8 +28,11 @@ export interface TargetingForm {
   on_request?: NonNullable<Definition["on_request"]>;
   /** `preset` is a key of `DEVICE_PRESETS`, `custom`, or null for the payload's default. */
   show_on: { preset: string | null; custom: ConditionForm };
-  /** The attributes of the audience's rules are recorded too, unless they are `excluded`. */
-  record: { included: string[]; excluded: string[] };
+  /**
+   * The attributes of the audience's rules are recorded too, unless they are `excluded`. The properties of a removed
+   * trigger are `suspended`.
+   */
+  record: { included: string[]; excluded: string[]; suspended?: string[] };
   trigger: {
     kind: "none" | "event";
     event: string;
@@ -59,6 +62,8 @@ export interface TargetingStepProps {
 }
 
 export const RECORD_MAX = 16;
+/** Starts a name in `record` that is a property of the trigger's event. */
+export const EVENT_PREFIX = "$event.";
 export const REPEAT_PRESETS: Record<string, string> = {
   forever: "Once per user",
   "7d": "Weekly",
@@ -180,6 +185,19 @@ export function recordedNames(form: TargetingForm): string[] {
   const { included, excluded } = form.record;
   const automatic = ruleAttributes(form).filter((name) => !included.includes(name) && !excluded.includes(name));
   return [...included, ...automatic.slice(0, Math.max(0, RECORD_MAX - included.length))];
+}
+
+export const isEventProperty = (name: string): boolean => name.startsWith(EVENT_PREFIX);
+
+/** Adds or removes the trigger. Its recorded properties go with it, and return with it. */
+export function withTriggerKind(form: TargetingForm, kind: TargetingForm["trigger"]["kind"]): TargetingForm {
+  const { included, excluded, suspended = [] } = form.record;
+  const properties = included.filter(isEventProperty);
+  const record =
+    kind === "none" && properties.length > 0
+      ? { included: included.filter((name) => !isEventProperty(name)), excluded, suspended: properties }
+      : { included: [...new Set([...included, ...suspended])], excluded };
+  return { ...form, trigger: { ...form.trigger, kind }, record };
 }
 
 const isEmpty = (value: object): boolean => Object.keys(value).length === 0;
