@@ -13,10 +13,21 @@ import { Pager } from "@/ui/Pager";
 import type { Column } from "@/ui/Table";
 
 const PAGE_SIZE = 50;
+/** The console's words for the actions whose names could be read as ending a campaign. */
+const ACTION_LABELS: Record<string, string> = {
+  "campaign.mark_finished": "marked users as finished",
+  "campaign.unmark_finished": "unmarked users",
+};
 const COLUMNS: Column<Schemas["AuditRecord"]>[] = [
   { header: "Time", cell: ({ at }) => <span className="nowrap">{formatTimestamp(at)}</span> },
   { header: "By", cell: ({ key }) => key },
-  { header: "Action", cell: ({ action, count }) => (count > 1 ? `${action} (${plural(count, "time")})` : action) },
+  {
+    header: "Action",
+    cell: ({ action, count }) => {
+      const notes = [ACTION_LABELS[action], count > 1 && plural(count, "time")].filter(Boolean);
+      return notes.length > 0 ? `${action} (${notes.join(", ")})` : action;
+    },
+  },
   {
     header: "Target",
     cell: ({ action, target }) =>

@@ -12,6 +12,7 @@ import { UploadDialog } from "@/features/history/UploadDialog";
 import { isFilterable, pastOutcomesPath } from "@/features/outcomes/filter";
 import { ShareDialog } from "@/features/sharing/ShareDialog";
 import { AddUsersDialog } from "@/features/targeting/AddUsersDialog";
+import { MarkFinishedDialog } from "@/features/targeting/MarkFinishedDialog";
 import { campaignPath } from "@/lib/paths";
 import { Button } from "@/ui/Button";
 import { Menu } from "@/ui/Menu";
@@ -21,9 +22,9 @@ import { ArchiveDialog, DeleteDialog, EndDialog } from "./RemovalDialogs";
 export function CampaignActions({ campaign }: { campaign: Campaign }): ReactNode {
   const { id, state, audience, archived_at, deleted_at } = campaign;
   const navigate = useNavigate();
-  const [dialog, setDialog] = useState<"test" | "share" | "users" | "upload" | "end" | "archive" | "delete" | null>(
-    null,
-  );
+  const [dialog, setDialog] = useState<
+    "test" | "share" | "users" | "finished" | "upload" | "end" | "archive" | "delete" | null
+  >(null);
   const close = (): void => setDialog(null);
   const download = useMutation({ mutationFn: () => downloadCampaign(id) });
   const caller = useCaller();
@@ -34,6 +35,7 @@ export function CampaignActions({ campaign }: { campaign: Campaign }): ReactNode
   const items = [
     canManage && !archived_at && { label: "Send a test", run: () => setDialog("test") },
     canManage && audience === "listed" && state !== "ended" && { label: "Add users", run: () => setDialog("users") },
+    canManage && state !== "ended" && { label: "Mark users as finished", run: () => setDialog("finished") },
     caller.canEdit && { label: "Duplicate", run: () => navigate(`/new?copy=${encodeURIComponent(id)}`) },
     !deleted_at && { label: "Download as file", run: () => download.mutate() },
     canEdit && { label: "Replace from file", run: () => setDialog("upload") },
@@ -61,6 +63,7 @@ export function CampaignActions({ campaign }: { campaign: Campaign }): ReactNode
       {dialog === "test" && <TestDialog campaignId={id} variants={campaign.variants} onClose={close} />}
       {dialog === "share" && <ShareDialog campaign={campaign} onClose={close} />}
       {dialog === "users" && <AddUsersDialog campaignId={id} onClose={close} />}
+      {dialog === "finished" && <MarkFinishedDialog campaignId={id} onClose={close} />}
       {dialog === "upload" && <UploadDialog campaignId={id} onClose={close} />}
       {dialog === "end" && <EndDialog campaign={campaign} onClose={close} />}
       {dialog === "archive" && <ArchiveDialog campaign={campaign} onClose={close} />}

@@ -13,7 +13,7 @@ import { hasResponses } from "@/features/results/ResponseView";
 import { Results } from "@/features/results/Results";
 import { SampleLink } from "@/features/sample/SampleLink";
 import { CampaignNotifications } from "@/features/webhooks/CampaignNotifications";
-import { formatDate, humanize } from "@/lib/format";
+import { formatDate, humanize, plural } from "@/lib/format";
 import { campaignPath, usePathId } from "@/lib/paths";
 import { Notice } from "@/ui/Notice";
 import { Loaded, Page } from "@/ui/Page";
@@ -55,6 +55,7 @@ function CampaignTabs({ campaign }: { campaign: Campaign }): ReactNode {
     <div className="row" role="status">
       <StatusBadge campaign={campaign} />
       {kindLabel(campaign.kind)} · {describeSchedule(campaign) ?? `Created ${formatDate(campaign.created_at)}`}
+      {campaign.totals.imported ? ` · ${plural(campaign.totals.imported, "user")} marked as finished` : null}
     </div>
   );
   return (

@@ -8,6 +8,7 @@ const SAMPLE_SIZE = 20;
 export interface Lookup {
   /** The first entry of each user, by user ID. */
   entries: Map<string, string>;
+  userByEntry: Map<string, string>;
   unmatched: { entry: string; reason: string }[];
 }
 
@@ -60,7 +61,7 @@ export async function lookUp(
   signal?: AbortSignal,
   onProgress?: (done: number) => void,
 ): Promise<Lookup> {
-  const lookup: Lookup = { entries: new Map(), unmatched: [] };
+  const lookup: Lookup = { entries: new Map(), userByEntry: new Map(), unmatched: [] };
   for (let start = 0; start < entries.length; start += BATCH_SIZE) {
     onProgress?.(start);
     const batch = entries.slice(start, start + BATCH_SIZE);
@@ -72,8 +73,9 @@ export async function lookUp(
     for (const entry of batch) {
       const [user, other] = known.has(entry) ? [entry] : (owners.get(addressOf(entry) ?? "") ?? []);
       if (!user || other) lookup.unmatched.push({ entry, reason: user ? "Several users" : "No user" });
-      else if (!lookup.entries.has(user)) lookup.entries.set(user, entry);
+      else lookup.userByEntry.set(entry, user);
     }
   }
+  for (const [entry, user] of lookup.userByEntry) if (!lookup.entries.has(user)) lookup.entries.set(user, entry);
   return lookup;
 }

@@ -18,6 +18,8 @@ export interface UserList {
   /** The header's cells, or column numbers. */
   columns: string[];
   rows: string[][];
+  /** The number that a spreadsheet shows for the first of `rows`. */
+  firstRow: number;
   /** Valid and distinct. */
   ids: string[];
   blankCount: number;
@@ -101,6 +103,7 @@ export function readList(input: string, choices: Partial<Layout> = {}): UserList
     layout: { separator, skip, hasHeader, column },
     columns: Array.from({ length: width }, (_, index) => (hasHeader && first[index]) || `Column ${index + 1}`),
     rows,
+    firstRow: start + (hasHeader ? 2 : 1),
     ids,
     blankCount: cells.length - filled.length,
     duplicateCount: filled.length - distinct.length,

@@ -1,0 +1,88 @@
+// Mark users as finished: dates, rejected rows, addresses and undo.
+
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { openBrowser } from "./lib/browser.mjs";
+import { button, checkPage, expectText, field, openConsole, putCampaign, region } from "./lib/console.mjs";
+import { startNode } from "./lib/node.mjs";
+
+const TOUR = { kind: "tour", stops: [{ title: "Welcome" }] };
+
+let browser;
+let node;
+before(async () => {
+  [browser, node] = await Promise.all([openBrowser(), startNode()]);
+  await node.api.call("PATCH", "/v1/users/ann/attributes", { body: { email: "ann@example.com" } });
+});
+after(() => Promise.all([browser.close(), node.remove()]));
+
+async function openCampaign(t, id, settings) {
+  await putCampaign(node.api, id, TOUR, settings);
+  return openConsole(t, browser, node, { path: `/campaigns/${id}` });
+}
+
+async function chooseFile(page, text) {
+  await button(page, "More").click();
+  await page.getByRole("menuitem", { name: "Mark users as finished" }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByText("Upload a file").click();
+  await field(dialog, "File").setInputFiles({ name: "users.csv", mimeType: "text/csv", buffer: Buffer.from(text) });
+  return dialog;
+}
+
+/** Presses the dialog's main button, and returns the users of the request. */
+async function submit(page, label) {
+  const [request] = await Promise.all([page.waitForRequest("**/finished"), button(page, label).click()]);
+  return request.postDataJSON().users;
+}
+
+test("unclear dates need a choice, and an import into a draft can be undone", async (t) => {
+  const page = await openCampaign(t, "draft", { draft: true });
+  const text = "user_id,Signed up,Done\nann,2023-01-01,03/12/2024\nbob,2023-01-01,soon\neve,2023-01-01,\n";
+  const dialog = await chooseFile(page, text);
+  await expectText(dialog, "Choose the column that shows when each user finished");
+  await field(dialog, "Column with finish dates").selectOption("Done");
+  await expectText(dialog, "The dates are ambiguous.");
+  assert.ok(await button(dialog, "Mark 0 users").isDisabled());
+  await field(dialog, "Date order").selectOption("Month first");
+  await expectText(dialog, /is 12 Mar 2024.*bob Row 3: “soon” is not a valid date.*eve Row 4: The date is empty/);
+  await checkPage(page, "finished-dates");
+  assert.deepEqual(await submit(page, "Mark 1 user"), [{ user: "ann", at: Date.parse("2024-03-12") }]);
+  await expectText(dialog, /Marked 1 of 1 user. 2 rows had no valid date.*bob Row 3/);
+  await button(dialog, "Close").click();
+  const total = page.getByText("1 user marked as finished");
+  await total.waitFor();
+
+  await chooseFile(page, text);
+  await field(dialog, "Undo an earlier import").check();
+  await button(dialog, "Unmark 3 users").click();
+  await expectText(dialog, "Unmarked 1 of 3 users. 2 were not marked.");
+  await total.waitFor({ state: "detached" });
+});
+
+test("a user who is listed by address and by ID gets the later date, and their page names the import", async (t) => {
+  const page = await openCampaign(t, "addresses");
+  const dialog = await chooseFile(page, "email;Completed at\nann;01.02.2024\nANN@example.com;Dec 3, 2024 2:05 PM");
+  await button(dialog, "Look up users by email").click();
+  assert.deepEqual(await submit(page, "Mark 1 user"), [{ user: "ann", at: Date.parse("2024-12-03T14:05Z") }]);
+  await expectText(dialog, "Marked 1 of 1 user.");
+  await page.goto(`${node.url}/console#/users/ann`);
+  await expectText(region(page, "Campaigns"), /addresses Finished .*(import|marked)/i);
+  await checkPage(page, "finished-user");
+});
+
+test("a long list shows its progress, and each warning once", async (t) => {
+  const page = await openCampaign(t, "long");
+  await putCampaign(node.api, "follow-up", TOUR, {
+    audience: { match: { $campaign: { id: "long", match: { state: "completed" } } } },
+  });
+  const dialog = await chooseFile(page, Array.from({ length: 10_001 }, (_, index) => `u${index}`).join("\n"));
+  await page.route("**/finished", async (route) => {
+    await field(dialog, "Progress").waitFor();
+    await route.continue();
+  });
+  await button(dialog, "Mark 10,001 users").click();
+  await expectText(dialog, "Marked 10,001 of 10,001 users.");
+  assert.equal(await dialog.getByText("follow-up").count(), 1);
+  await checkPage(page, "finished-result");
+});
