@@ -6,6 +6,8 @@ import { openBrowser } from "./lib/browser.mjs";
 import {
   button,
   checkPage,
+  chooseDownload,
+  download,
   expectText,
   field,
   link,
@@ -124,6 +126,48 @@ test("a frequent word becomes a topic, which opens its comments and filters the 
   await putTopics(node, [PRICE]);
   await expectText(page.getByRole("status"), "The topic “Speed” was renamed or removed");
   await expectText(card, "No comments match the filters");
+});
+
+test("a new topic matches words, and an existing one keeps its rule until it is switched", async (t) => {
+  const { node, people, page, card } = await setUp(t, [{ name: "Old", keywords: ["app"] }]);
+  await people.answer("fay", "nps", 4, { nps: 9, why: "Happy" });
+  await field(card, "Search comments").fill("app");
+  await expectText(card, /2 comments contain “app”.* A new topic would match 1 of the newest 2/);
+  await button(card, "Save as topic").click();
+  await button(page, "Save topics").click();
+  await expectText(card, /Old app 2 .* App app 1 /);
+  await button(card, "Edit topics").click();
+  await field(topicFields(page, 1), "Also match inside words").uncheck();
+  await field(topicFields(page, 2), "Also match inside words").check();
+  await button(page, "Save topics").click();
+  await expectText(card, /App app 2 .* Old app 1 /);
+  const { topics } = (await node.api.call("GET", "/v1/topics")).body;
+  assert.deepEqual([topics[0].match, topics[1].match], ["words", undefined]);
+});
+
+test("responses and their spreadsheet have topics, and an opened topic marks its keywords", async (t) => {
+  // "hi" only starts a word, and "other" is only the label of a choice.
+  const price = { name: "Price", keywords: ["pric", "hi", "other", "料金"], match: "words" };
+  const { node, page, card } = await setUp(t, [price, SPEED]);
+  await link(card, "Price").click();
+  const row = page.getByRole("row").filter({ has: link(page, "ann") });
+  await expectText(row, "Price, Speed");
+  await expectText(page.locator("mark"), /^料金 pric PRIC$/);
+  await checkPage(page, "comments-opened");
+  const { text } = await download(page, () => chooseDownload(page, "Download spreadsheet"));
+  assert.match(text, /^ann,.*"Price, Speed"/m);
+  await putTopics(node, [price, { ...SPEED, name: "Latency" }]);
+  await expectText(row, "Price, Latency");
+  await link(page, "Results").click();
+  await expectText(card.locator("mark"), /^料金 pric PRIC$/);
+});
+
+test("responses and their spreadsheet work while an older node cannot add topics", async (t) => {
+  const { page } = await setUp(t, [PRICE]);
+  await page.route(/include=/, (route) => route.fulfill({ status: 400, json: { field: "include" } }));
+  await link(page, "Responses").click();
+  await expectText(region(page, "Responses"), "1–5 of 5");
+  assert.match((await download(page, () => chooseDownload(page, "Download spreadsheet"))).text, /^ann,/m);
 });
 
 test("two editors keep each other's changes to the topics", async (t) => {

@@ -137,7 +137,7 @@ test("a partial answer without a finished step is a response", async (t) => {
   await expectText(region(page, "Answers"), /In progress .*Recommend us\?:? 3/);
 });
 
-test("respondents have names, which load only on screen and are never exported", async (t) => {
+test("respondents have names, which load only on screen and are not in the spreadsheet", async (t) => {
   const { node, people, open } = await setUp(t);
   await people.answer("oldest", "nps", 2, ANSWERS);
   await Promise.all(Array.from({ length: 30 }, (_, index) => people.answer(`u${index}`, "nps", 2, ANSWERS)));

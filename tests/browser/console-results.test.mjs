@@ -154,7 +154,8 @@ test("filters select by answer, attribute and language, and survive a refresh", 
   const page = await open(t, "effort", { key: READ_KEY });
   await expectText(region(page, "1. Was it easy?"), /3 answers CES 5 .* 1 invalid answer/);
   await expectText(region(page, "2. Where?"), "In the web 2 67% In the app 1 33% Other 1 33%");
-  await expectText(region(page, "3. Why?"), `2 answers · 1 skipped =1+1 ${MARKUP}`);
+  await expectText(region(page, "3. Why?"), "2 answers · 1 skipped Read all answers");
+  await expectText(region(page, "Comments"), `Why? ${MARKUP}`);
   await expectText(page.getByRole("heading", { level: 2 }), /3\. Why\? Preview/);
   // A click anywhere on a bar opens its responses.
   const bar = region(page, "2. Where?").getByRole("listitem").first();
@@ -252,7 +253,8 @@ test("answers keep their meaning after an edit", async (t) => {
   const page = await open(t, "edited");
   await expectText(region(page, "Was it easy? (revision 1)"), "CES 7");
   await expectText(region(page, "2. Where?"), "In the app (removed) 1 100%");
-  await expectText(region(page, "Why? (removed)"), "Quick");
+  await expectText(region(page, "Why? (removed)"), "1 answer");
+  await expectText(region(page, "Comments"), "Why? (removed) Quick");
   await addFilter(page, "Was it easy? (revision 1)", "7");
   await link(page, "Responses").click();
   await expectText(rowOf(page, "ann"), "– In the app – 7 Quick");

@@ -1,6 +1,7 @@
 import "./lib/arrayPolyfills";
 import "./ui/base.css";
 import "./ui/components.css";
+import "./ui/print.css";
 import { CSPProvider } from "@base-ui/react/csp-provider";
 import { QueryClientProvider } from "@tanstack/react-query";
 import { StrictMode } from "react";

@@ -1,4 +1,5 @@
-import type { ReactNode } from "react";
+import { type ReactNode, useEffect, useState } from "react";
+import { flushSync } from "react-dom";
 import { CartesianGrid, LineChart as Chart, Line, Tooltip, XAxis, YAxis } from "recharts";
 import { NONE } from "@/lib/format";
 import { Table } from "./Table";
@@ -27,6 +28,21 @@ interface LineChartProps {
 
 const colorOf = (index: number): string => `var(--series-${(index % SERIES_MAX) + 1})`;
 
+/** Fits a card on A4 and Letter paper. */
+const PRINT_WIDTH_PX = 650;
+
+/** A chart cannot measure the paper, and the labels of a wide chart would shrink with it. */
+function useWidth(): number | "100%" {
+  const [isPrinting, setIsPrinting] = useState(false);
+  useEffect(() => {
+    const abort = new AbortController();
+    addEventListener("beforeprint", () => flushSync(() => setIsPrinting(true)), { signal: abort.signal });
+    addEventListener("afterprint", () => setIsPrinting(false), { signal: abort.signal });
+    return () => abort.abort();
+  }, []);
+  return isPrinting ? PRINT_WIDTH_PX : "100%";
+}
+
 /** A chart whose values can also be read with the arrow keys. */
 export function LineChart({
   label,
@@ -38,6 +54,7 @@ export function LineChart({
   height = 240,
   asTable,
 }: LineChartProps): ReactNode {
+  const width = useWidth();
   const formatValue = (value: unknown): string => (typeof value === "number" ? format(value) : NONE);
   const lines = series.map((name, index) => ({ name, index, read: (point: Point) => point.values[index] }));
   if (asTable) {
@@ -57,7 +74,14 @@ export function LineChart({
   }
   return (
     <div className="chart">
-      <Chart responsive width="100%" height={height} data={points} aria-label={label} margin={{ top: 8, right: 16 }}>
+      <Chart
+        responsive={width === "100%"}
+        width={width}
+        height={height}
+        data={points}
+        aria-label={label}
+        margin={{ top: 8, right: 16 }}
+      >
         <CartesianGrid vertical={false} stroke="var(--border)" />
         <XAxis
           dataKey="label"

@@ -8,13 +8,13 @@ import type { Campaign } from "@/api/types";
 import { recordsStops } from "@/features/content/payload";
 import { safeName } from "@/lib/files";
 import { ErrorNotice, Notice } from "@/ui/Notice";
-import { commentFieldsOf } from "./comments/fields";
-import { topicsQuery } from "./comments/topics";
+import { type CommentField, commentFieldsOf } from "./comments/fields";
+import { type Topic, topicsQuery } from "./comments/topics";
 import { assignmentsOf, type CsvFile, Downloads } from "./Downloads";
-import { FilterBar } from "./filters/FilterBar";
+import { FilterBar, PrintedFilters } from "./filters/FilterBar";
 import { type Filters, readFilters, TOPIC } from "./filters/filter";
 import { subjectsOf, tourSubjects } from "./filters/subjects";
-import { requestCsv, type Summary, useHistory, useSummary } from "./queries";
+import { requestCsv, type Summary, useHistory, useSummary, withTopics } from "./queries";
 import { type History, withExtras } from "./questions/history";
 import { questionsOf, type ResultQuestion, stopTitlesOf, VARIANT } from "./questions/model";
 
@@ -26,6 +26,9 @@ export interface ResponseData {
   questions: ResultQuestion[];
   history: History;
   attributes: string[];
+  commentFields: CommentField[];
+  /** The topics that the filters select. */
+  openedTopics: Topic[];
 }
 
 export function hasResponses(campaign: Campaign): boolean {
@@ -42,6 +45,10 @@ function selectionName(id: string, { days: { from, to }, conditions }: Filters):
   return parts.filter(Boolean).join("-");
 }
 
+function isOpened(topic: Topic, { conditions }: Filters): boolean {
+  return conditions.some(([name, operator, value]) => name === TOPIC && (operator === "set" || value === topic.name));
+}
+
 /** Shows the filters and the downloads. Renders `children` only if the filters are valid. */
 export function ResponseView(props: { campaign: Campaign; children: (data: ResponseData) => ReactNode }): ReactNode {
   const { campaign, children } = props;
@@ -54,8 +61,11 @@ export function ResponseView(props: { campaign: Campaign; children: (data: Respo
   const questions = withExtras(questionsOf(payload), summary.data?.groups[0]?.questions ?? {}, history);
   const variant = campaign.variants?.length ? [VARIANT] : [];
   const attributes = [...new Set([...variant, ...campaign.record, ...(summary.data?.attributes ?? [])])].sort();
-  const hasComments = commentFieldsOf(questions, payload).length > 0;
-  const topics = useQuery({ ...topicsQuery, enabled: hasComments }).data?.topics.map((topic) => topic.name);
+  const commentFields = commentFieldsOf(questions, payload);
+  const hasComments = commentFields.length > 0;
+  const stored = useQuery({ ...topicsQuery, enabled: hasComments }).data?.topics;
+  const topics = stored?.map((topic) => topic.name);
+  const openedTopics = stored?.filter((topic) => isOpened(topic, filters)) ?? [];
   const unknownTopic =
     topics && filters.conditions.find(([name, , value]) => name === TOPIC && value && !topics.includes(value))?.[2];
   const stops = stopTitlesOf(payload);
@@ -67,7 +77,15 @@ export function ResponseView(props: { campaign: Campaign; children: (data: Respo
       label: "Download spreadsheet",
       fileName: `${name}.csv`,
       sheet: { questions, stops, isInWords: true },
-      request: (signal) => requestCsv(campaign.id, { ...selection, columns: "words" }, signal),
+      request: (signal) =>
+        withTopics((include) => requestCsv(campaign.id, { ...selection, columns: "words", include }, signal)),
+    },
+    {
+      label: "Download with names and email addresses",
+      fileName: `${name}-with-names.csv`,
+      sheet: { questions, stops, isInWords: true },
+      request: (signal) =>
+        requestCsv(campaign.id, { ...selection, columns: "words", include: "topics,name,email" }, signal),
     },
     {
       label: "Export CSV",
@@ -81,6 +99,7 @@ export function ResponseView(props: { campaign: Campaign; children: (data: Respo
     <>
       <div className="heading">
         <FilterBar campaign={campaign} filters={filters} subjects={subjects} />
+        {!error && <PrintedFilters filters={filters} subjects={subjects} />}
         {!error && <Downloads files={files} />}
       </div>
       {error && <Notice tone="danger">{error}</Notice>}
@@ -88,7 +107,9 @@ export function ResponseView(props: { campaign: Campaign; children: (data: Respo
         <Notice tone="warning">The topic “{unknownTopic}” was renamed or removed. Remove its filter.</Notice>
       )}
       <ErrorNotice error={summary.error ?? historyError} />
-      {!error && !summary.isLoadingError && children({ campaign, filters, summary, questions, history, attributes })}
+      {!error &&
+        !summary.isLoadingError &&
+        children({ campaign, filters, summary, questions, history, attributes, commentFields, openedTopics })}
     </>
   );
 }

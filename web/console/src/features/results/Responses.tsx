@@ -28,11 +28,14 @@ export function Responses({ campaign }: { campaign: Campaign }): ReactNode {
 
 const keyOf = ({ user, window }: ResponseLine): string => `${window} ${user}`;
 
-function ResponseList({ campaign, filters, summary, questions, history }: ResponseData): ReactNode {
+function ResponseList(data: ResponseData): ReactNode {
+  const { campaign, filters, summary, commentFields } = data;
   const total = summary.data?.groups[0]?.responses;
-  const tour = campaign.kind === "tour" ? campaign.engagement?.payload : undefined;
   const [cursors, setCursors] = useState<string[]>([]);
-  const page = useResponses(campaign, filters.selection, cursors.at(-1));
+  const page = useResponses(campaign, filters.selection, {
+    after: cursors.at(-1),
+    hasTopics: commentFields.length > 0,
+  });
   const top = useRef<HTMLDivElement>(null);
   const { lines = [], next } = page.data ?? {};
   // Deletions have emptied the last page. An empty page from the cache may be outdated, so its reload decides.
@@ -100,7 +103,7 @@ function ResponseList({ campaign, filters, summary, questions, history }: Respon
           {() => (
             <CardTable
               label="Responses"
-              columns={responseColumns(lines, questions, history, tour, canDelete ? renderControls : undefined)}
+              columns={responseColumns(lines, data, canDelete ? renderControls : undefined)}
               rows={lines}
               rowKey={keyOf}
               empty={isPastEnd ? "Loading…" : noResponses}

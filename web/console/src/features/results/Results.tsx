@@ -38,7 +38,7 @@ export function Results({ campaign }: { campaign: Campaign }): ReactNode {
       <EmptyResults campaign={campaign} />
       <ExperimentCard campaign={campaign} />
       {canRecord && (
-        <p className="muted">
+        <p className="muted screen-only">
           This tour does not record its stops. For results by date and attribute,{" "}
           <Link to={`${campaignPath(campaign.id)}/edit`}>edit it</Link> and select “Record each user's stops”.
         </p>
@@ -54,10 +54,12 @@ export function Results({ campaign }: { campaign: Campaign }): ReactNode {
 }
 
 function ResponseResults(data: ResponseData): ReactNode {
-  const { campaign, filters, summary, questions, attributes } = data;
+  const { campaign, filters, summary, questions, attributes, commentFields } = data;
   const { selection, isActive: isFiltered } = filters;
-  const hasTexts = questions.some(({ type }) => type === "text");
-  const latest = useResponses(campaign, hasTexts ? selection : null).data?.lines ?? [];
+  const quoted = questions.filter(
+    ({ type, key }) => type === "text" && !commentFields.some(({ name }) => name === `answer.${key}`),
+  );
+  const lines = useResponses(campaign, quoted.length > 0 ? selection : null).data?.lines ?? [];
   const buttons = buttonsOf(questions);
   const unfiltered = useSummary(campaign, {}).data;
   const total = unfiltered?.groups[0];
@@ -90,13 +92,16 @@ function ResponseResults(data: ResponseData): ReactNode {
           questions.map((question) => {
             if (question.type === "item" || (question.type === "info" && question.isHeading)) return null;
             const [first, ...others] = gridRows(question, questions);
+            const latest = quoted.includes(question) ? lines : [];
             if (!first)
               return <QuestionCard key={question.key} {...{ question, latest, shown }} summary={summary.data} />;
             return (
               first === question && <GridCard key={question.key} rows={[first, ...others]} summary={summary.data} />
             );
           })}
-        <Preview payload={campaign.engagement?.payload} settings={campaign} />
+        <div className="result-preview screen-only">
+          <Preview payload={campaign.engagement?.payload} settings={campaign} />
+        </div>
       </div>
     </>
   );
@@ -120,7 +125,9 @@ function DeliveryResults({ campaign }: { campaign: Campaign }): ReactNode {
       <div className="heading">
         <div>
           {followsResponses && <h2>All-time totals</h2>}
-          <p className="muted">The export lists each user's last step, for as long as outcomes are retained.</p>
+          <p className="muted screen-only">
+            The export lists each user's last step, for as long as outcomes are retained.
+          </p>
         </div>
         <Downloads files={followsResponses ? [users] : [users, ...assignmentsOf(campaign)]} />
       </div>
@@ -133,7 +140,9 @@ function DeliveryResults({ campaign }: { campaign: Campaign }): ReactNode {
       <DeliveryStats campaign={campaign} />
       <div className="columns">
         <Funnel campaign={campaign} isFiltered={filters.isActive} />
-        <Preview payload={payload} settings={campaign} />
+        <div className="result-preview screen-only">
+          <Preview payload={payload} settings={campaign} />
+        </div>
       </div>
     </>
   );

@@ -77,7 +77,11 @@ export function Trend({
       title="Trend"
       actions={<Segmented label="View" value={view} options={views} onChange={(view) => update({ view })} />}
     >
-      <div className="fields">
+      <p className="print-only">
+        {metricOption(metric)[1]} · By {interval}
+        {by && ` · Split by ${splitLabel(by, questions)}`}
+      </p>
+      <div className="fields screen-only">
         <Select
           label="Metric"
           value={metric.id}
@@ -156,7 +160,8 @@ function Value({ metric, group }: { metric: Metric; group: Group | undefined }):
   const answers = countAnswers(metric, group);
   return (
     <>
-      {formatMetric(metric, group)} {answers > 0 && <span className="muted small">(n = {formatNumber(answers)})</span>}
+      {formatMetric(metric, group)}{" "}
+      {answers > 0 && <span className="muted small nowrap">(n = {formatNumber(answers)})</span>}
     </>
   );
 }

@@ -70,7 +70,11 @@ export const splitName = ({ key }: ResultQuestion): string => `answer.${key}`;
 export const splitQuestion = (by: string, questions: ResultQuestion[]): ResultQuestion | undefined =>
   questions.find((question) => splitName(question) === by);
 
+/** Starts the name of a recorded property of the triggering event. */
+const EVENT_PREFIX = "$event.";
+
 export function splitLabel(by: string, questions: ResultQuestion[] = []): string {
+  if (by.startsWith(EVENT_PREFIX)) return `${by.slice(EVENT_PREFIX.length)} (event)`;
   return by === LANGUAGE ? "Language" : by === VARIANT ? "Variant" : (splitQuestion(by, questions)?.title ?? by);
 }
 

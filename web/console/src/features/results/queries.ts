@@ -3,10 +3,10 @@
 import { keepPreviousData, type UseQueryResult, useQuery } from "@tanstack/react-query";
 import { fetchResponses, type ResponsePage, revisionsQuery } from "@/api/campaigns";
 import { api, bodyOf } from "@/api/client";
-import { ApiError, hasStatus } from "@/api/errors";
+import { ApiError, hasStatus, needsUpgrade } from "@/api/errors";
 import type { Campaign, Schemas } from "@/api/types";
 import type { Interval } from "./filters/dates";
-import type { Selection } from "./filters/filter";
+import { type Selection, TOPIC } from "./filters/filter";
 import type { History } from "./questions/history";
 import { questionsOf } from "./questions/model";
 
@@ -85,14 +85,30 @@ export function useExpiredBefore(campaign: Campaign): number | undefined {
   return data && (data.expired_before ?? 0);
 }
 
+/** Requests responses with their topics, or without them while an older node cannot add them. */
+export async function withTopics<T>(request: (include?: string) => Promise<T>): Promise<T> {
+  try {
+    return await request("topics");
+  } catch (error) {
+    if (needsUpgrade(error) || (error instanceof ApiError && error.problem.field === "include")) return request();
+    throw error;
+  }
+}
+
 export function useResponses(
   campaign: Campaign,
   selection: Selection | null,
-  after?: string,
+  { after, hasTopics }: { after?: string; hasTopics?: boolean } = {},
 ): UseQueryResult<ResponsePage> {
   const query = { ...selection, limit: PAGE_SIZE, after };
-  const load = (signal: AbortSignal): Promise<ResponsePage> => fetchResponses(campaign.id, query, signal);
-  return useScan(campaign, selection && ["responses", query], load, { keepsPrevious: after !== undefined });
+  function load(signal: AbortSignal): Promise<ResponsePage> {
+    const request = (include?: string): Promise<ResponsePage> =>
+      fetchResponses(campaign.id, { ...query, include }, signal);
+    return hasTopics ? withTopics(request) : request();
+  }
+  // A change to the topics discards the results that have `TOPIC` in their key.
+  const key = selection && ["responses", query, hasTopics && TOPIC];
+  return useScan(campaign, key, load, { keepsPrevious: after !== undefined });
 }
 
 const variantsOf = (variants: Campaign["variants"] | null): History[number]["variants"] =>
@@ -122,7 +138,7 @@ export function useHistory({ id, revision, created_at, engagement, variants }: C
 /** Requests the selected responses as CSV. Without a selection, it requests one row per user with the last step. */
 export async function requestCsv(
   id: string,
-  selection: (Selection & { columns?: "words" }) | null,
+  selection: (Selection & { columns?: "words"; include?: string }) | null,
   signal: AbortSignal,
 ): Promise<Response> {
   const options = { headers: { accept: "text/csv" }, parseAs: "stream", signal } as const;

@@ -5,6 +5,9 @@ import { isObject } from "@/lib/json";
 import { Badge } from "@/ui/Notice";
 import type { Column } from "@/ui/Table";
 import { AnswerList } from "./AnswerList";
+import { Highlighted } from "./comments/Highlighted";
+import type { Topic } from "./comments/topics";
+import { splitLabel } from "./metrics";
 import type { ResponseLine } from "./queries";
 import { counterpartOf, type History } from "./questions/history";
 import {
@@ -13,11 +16,13 @@ import {
   formatAnswer,
   formatValue,
   LANGUAGE,
+  OTHER,
   own,
   PAGE,
   type ResultQuestion,
 } from "./questions/model";
 import { RatingBadge } from "./questions/rating";
+import type { ResponseData } from "./ResponseView";
 
 /** Returns the questions of the revision and variant that the user answered. */
 export function askedIn({ revision, variant }: ResponseLine, history: History): ResultQuestion[] {
@@ -25,17 +30,13 @@ export function askedIn({ revision, variant }: ResponseLine, history: History): 
   return (answered?.variants?.find(({ id }) => id === variant) ?? answered)?.questions ?? [];
 }
 
-/**
- * Returns the columns of the responses table. Each response is read against the revision that its user answered.
- * `tour` is the campaign's payload, if it is a tour.
- */
+/** Returns the columns of the responses table. Each response is read against the revision that its user answered. */
 export function responseColumns(
   lines: ResponseLine[],
-  questions: ResultQuestion[],
-  history: History,
-  tour: unknown,
+  { campaign, questions, history, openedTopics }: ResponseData,
   renderControls?: (line: ResponseLine) => ReactNode,
 ): (Column<ResponseLine> | false)[] {
+  const tour = campaign.kind === "tour" ? campaign.engagement?.payload : undefined;
   function otherData(line: ResponseLine): unknown {
     if (!isObject(line.data)) return line.data;
     const shown = askedIn(line, history).filter((asked) => counterpartOf(asked, questions));
@@ -53,13 +54,19 @@ export function responseColumns(
       ),
     },
     lines.some(({ variant }) => variant) && { header: "Variant", cell: ({ variant }) => variant },
-    ...questions.map((question) => ({
-      header: question.title,
-      cell: (line: ResponseLine) => {
-        const asked = askedIn(line, history).find((candidate) => counterpartOf(candidate, questions) === question);
-        return <Answer question={asked} data={fieldsOf(line.data)} />;
-      },
-    })),
+    lines.some(({ topics }) => topics?.length) && {
+      header: "Topics",
+      cell: ({ topics }) => topics?.join(", "),
+    },
+    ...questions
+      .filter((question) => question.type !== "info" || !question.isHeading)
+      .map((question) => ({
+        header: question.title,
+        cell: (line: ResponseLine) => {
+          const asked = askedIn(line, history).find((candidate) => counterpartOf(candidate, questions) === question);
+          return <Answer question={asked} data={fieldsOf(line.data)} topics={openedTopics} />;
+        },
+      })),
     lines.some(({ data }) => fieldsOf(data)[PAGE]) && {
       header: "Page",
       cell: ({ data }) => <div className="user-text">{formatValue(fieldsOf(data)[PAGE])}</div>,
@@ -72,18 +79,23 @@ export function responseColumns(
       header: "Attributes",
       cell: ({ attributes, data }) => (
         <div className="row small result-attributes">
-          <AnswerList data={{ ...attributes, [LANGUAGE]: fieldsOf(data)[LANGUAGE] }} />
+          <AnswerList data={{ ...withLabels(attributes), [LANGUAGE]: fieldsOf(data)[LANGUAGE] }} />
         </div>
       ),
     },
   ];
 }
 
+const withLabels = (attributes: object): object =>
+  Object.fromEntries(Object.entries(attributes).map(([name, value]) => [splitLabel(name), value]));
+
 function Respondent({ line: { user, at, state, step, late, duplicate } }: { line: ResponseLine }): ReactNode {
   const progress = step > 0 ? `${humanize(state)} after step ${step}` : humanize(state);
   return (
     <div>
-      <UserLink user={user} />
+      <span className="screen-only">
+        <UserLink user={user} />
+      </span>
       <div className="muted small nowrap">{formatDateTime(at)}</div>
       {state !== "completed" && <Badge>{progress}</Badge>} {late && <Badge>Late</Badge>}{" "}
       {duplicate && <Badge>Duplicate, not counted</Badge>}
@@ -91,10 +103,27 @@ function Respondent({ line: { user, at, state, step, late, duplicate } }: { line
   );
 }
 
-function Answer({ question, data }: { question?: ResultQuestion; data: Record<string, unknown> }): ReactNode {
+function Answer(props: { question?: ResultQuestion; data: Record<string, unknown>; topics: Topic[] }): ReactNode {
+  const { question, data, topics } = props;
   const value = question && own(data, question.id);
   if (!question || value == null) return <span className="muted">{value === null ? "Skipped" : NONE}</span>;
   if (question.type === "rating" && typeof value === "number")
     return <RatingBadge question={question} rating={value} />;
-  return <div className={`user-text result-answer ${question.type}`}>{formatAnswer(question, data)}</div>;
+  const text = formatAnswer(question, data);
+  // Topics cover the user's own words, and not the labels of choices.
+  const comment = question.type === "text" ? text : formatValue(own(data, `${question.id}.${OTHER}`));
+  const start = text.lastIndexOf(comment);
+  return (
+    <div className={`user-text result-answer ${question.type}`}>
+      {start < 0 ? (
+        text
+      ) : (
+        <>
+          {text.slice(0, start)}
+          <Highlighted text={comment} topics={topics} />
+          {text.slice(start + comment.length)}
+        </>
+      )}
+    </div>
+  );
 }

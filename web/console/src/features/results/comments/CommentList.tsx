@@ -13,6 +13,8 @@ import { headlineOf } from "../questions/score";
 import type { ResponseData } from "../ResponseView";
 import { askedIn } from "../responseColumns";
 import { type CommentField, commentOf, filterNameOf } from "./fields";
+import { Highlighted } from "./Highlighted";
+import { foldCase, isAddress, patternOf } from "./keywords";
 
 const COLLAPSED_COUNT = 5;
 
@@ -41,6 +43,7 @@ export function CommentList({ data, fields, search }: CommentListProps): ReactNo
         </strong>
         {headline && score != null && ` · ${headline.label}\u00a0${headline.format(score)}`}
       </p>
+      {search && <TopicCount {...{ lines, fields, search }} />}
       <Loaded query={page}>
         {() =>
           lines.length > 0 && (
@@ -50,7 +53,7 @@ export function CommentList({ data, fields, search }: CommentListProps): ReactNo
                   <Comment key={`${line.window} ${line.user}`} {...{ line, data, fields, search }} />
                 ))}
               </ol>
-              <div className="heading">
+              <div className="heading screen-only">
                 {lines.length > COLLAPSED_COUNT && (
                   <Button onClick={() => setIsExpanded(!isExpanded)}>{isExpanded ? "Show fewer" : "Show more"}</Button>
                 )}
@@ -64,9 +67,22 @@ export function CommentList({ data, fields, search }: CommentListProps): ReactNo
   );
 }
 
+/** The search also finds parts of words, so a new topic can have fewer comments. */
+function TopicCount({ lines, fields, search }: Omit<CommentListProps, "data"> & { lines: ResponseLine[] }): ReactNode {
+  const pattern = patternOf(search, "words");
+  const hasKeyword = (text: string): boolean => !isAddress(text) && foldCase(text).search(pattern) >= 0;
+  const count = lines.filter((line) => fields.some((field) => hasKeyword(commentOf(line, field)))).length;
+  if (count === lines.length) return null;
+  return (
+    <p className="muted small screen-only">
+      The search also finds parts of words. A new topic would match {count} of the newest {lines.length}.
+    </p>
+  );
+}
+
 function Comment({
   line,
-  data: { questions, history },
+  data: { questions, history, openedTopics },
   fields,
   search,
 }: CommentListProps & { line: ResponseLine }): ReactNode {
@@ -85,21 +101,18 @@ function Comment({
         .map((field) => (
           <div key={field.name}>
             {fields.length > 1 && <p className="muted small">{field.title}</p>}
-            <p className="user-text">{highlight(commentOf(line, field), search)}</p>
+            <p className="user-text">
+              <Highlighted text={commentOf(line, field)} topics={openedTopics} search={search} />
+            </p>
           </div>
         ))}
       <div className="row muted small">
         {rating && typeof value === "number" && <RatingBadge question={rating} rating={value} />}
-        <UserLink user={line.user} />
+        <span className="screen-only">
+          <UserLink user={line.user} />
+        </span>
         {formatDate(line.at)}
       </div>
     </li>
   );
-}
-
-function highlight(text: string, search: string): ReactNode {
-  if (!search) return text;
-  const parts = text.split(new RegExp(`(${search.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")})`, "iu"));
-  // biome-ignore lint/suspicious/noArrayIndexKey: matches repeat, and have no state
-  return parts.map((part, index) => (index % 2 === 1 ? <mark key={index}>{part}</mark> : part));
 }

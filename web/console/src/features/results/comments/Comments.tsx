@@ -17,7 +17,7 @@ import { headlineOf } from "../questions/score";
 import type { ResponseData } from "../ResponseView";
 import { CommentList } from "./CommentList";
 import { FrequentWords } from "./FrequentWords";
-import { type CommentField, commentFieldsOf, filterNameOf } from "./fields";
+import { type CommentField, filterNameOf } from "./fields";
 import { TopicsDialog } from "./TopicsDialog";
 import { countResponses, TopicTable } from "./TopicTable";
 import { topicsQuery } from "./topics";
@@ -26,8 +26,7 @@ const SEARCH_LENGTH_MAX = 100;
 
 /** The topics, search box and newest comments of a survey that asks for text. */
 export function Comments(data: ResponseData): ReactNode {
-  const fields = commentFieldsOf(data.questions, data.campaign.engagement?.payload);
-  return fields.length > 0 && <CommentsCard data={data} fields={fields} />;
+  return data.commentFields.length > 0 && <CommentsCard data={data} fields={data.commentFields} />;
 }
 
 function CommentsCard({ data, fields }: { data: ResponseData; fields: CommentField[] }): ReactNode {
@@ -54,7 +53,11 @@ function CommentsCard({ data, fields }: { data: ResponseData; fields: CommentFie
     if (!stored.data) return <ErrorNotice error={stored.error} />;
     if (!hasTopics) {
       const advice = canEdit ? "Search for a word, and save it as a topic." : "An editor can add them.";
-      return <p className="muted">Topics such as Price or Speed count the comments that mention them. {advice}</p>;
+      return (
+        <p className="muted screen-only">
+          Topics such as Price or Speed count the comments that mention them. {advice}
+        </p>
+      );
     }
     const table = { campaign, topics, hasComment, commented, byPeriod, interval, headline: headlineOf(questions) };
     return <Loaded query={split}>{({ groups }) => <TopicTable {...table} byTopic={groups} />}</Loaded>;
@@ -65,7 +68,7 @@ function CommentsCard({ data, fields }: { data: ResponseData; fields: CommentFie
       <div className={hasTopics ? "columns comment-columns" : "stack"}>
         <div className="stack">{renderTopics()}</div>
         <div className="stack">
-          <div className="row bottom comment-search">
+          <div className="row bottom comment-search screen-only">
             <TextField
               type="search"
               label="Search comments"

@@ -42,7 +42,7 @@ export function FrequentWords({
   });
   if (words.length === 0) return null;
   return (
-    <fieldset className="row comment-words">
+    <fieldset className="row comment-words screen-only">
       <legend className="muted small">Frequent words{hasTopics && " in comments without a topic"}</legend>
       {words.map((word) => (
         <Button key={word} className="user-text" onClick={() => onPick(word)}>

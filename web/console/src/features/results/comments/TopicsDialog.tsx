@@ -6,7 +6,7 @@ import { queryClient } from "@/api/queryClient";
 import { humanize } from "@/lib/format";
 import { Button, IconButton } from "@/ui/Button";
 import { Dialog } from "@/ui/Dialog";
-import { ProblemsContext, TextArea, TextField } from "@/ui/Field";
+import { Checkbox, ProblemsContext, TextArea, TextField } from "@/ui/Field";
 import { Notice } from "@/ui/Notice";
 import { checkRows, isFilled, mergeRows, rowOf, TOPICS_MAX, type TopicRow, topicOf } from "./topicForm";
 import { type StoredTopics, saveTopics, topicsQuery } from "./topics";
@@ -18,7 +18,7 @@ interface TopicsDialogProps {
   onClose: () => void;
 }
 
-const newRow = (keyword: string): TopicRow => rowOf({ name: humanize(keyword), keywords: [keyword] });
+const newRow = (keyword: string): TopicRow => rowOf({ name: humanize(keyword), keywords: [keyword], match: "words" });
 
 export function TopicsDialog({ stored, keyword, onClose }: TopicsDialogProps): ReactNode {
   const [base, setBase] = useState(stored);
@@ -63,7 +63,8 @@ export function TopicsDialog({ stored, keyword, onClose }: TopicsDialogProps): R
     >
       <p className="muted">
         Topics apply to all of your team's surveys, including past responses. Separate keywords with commas. A keyword
-        also matches inside a word, so “pric” finds “price” and “Pricing”. Accents must match.
+        matches the start of a word, so “pric” finds “price” and “Pricing”. A keyword of up to three letters, such as
+        “ai”, must be the whole word. Accents must match.
       </p>
       <ProblemsContext value={showsProblems ? problems : []}>
         {rows.map((row, index) => (
@@ -83,6 +84,11 @@ export function TopicsDialog({ stored, keyword, onClose }: TopicsDialogProps): R
               onChange={(keywords) => edit(row, { keywords })}
             />
             <IconButton icon={Trash2} label="Remove topic" onClick={() => remove(row)} />
+            <Checkbox
+              label="Also match inside words"
+              value={row.match !== "words"}
+              onChange={(isOn) => edit(row, { match: isOn ? undefined : "words" })}
+            />
           </fieldset>
         ))}
       </ProblemsContext>

@@ -32,7 +32,32 @@ const BY_LANGUAGE = {
   zh: `非常 可以 因为 因為 所以 如果 希望 觉得 覺得 比较 比較 已经 已經 真的 有点 有點 什么 什麼`,
 };
 
-const WORDS = new Set(Object.values(BY_LANGUAGE).join(" ").split(/\s+/));
+/** General praise. Words that name a quality, such as "fast" or "easy", can be topics. */
+const PRAISE = {
+  ar: `ممتاز رائع جيد جميل أفضل شكرا`,
+  de: `ausgezeichnet beste besten danke gute guter gutes hervorragend klasse perfekt prima toll tolle`,
+  en: `absolutely amazing awesome best brilliant cool enjoy enjoyed excellent fabulous fantastic favorite favourite fine
+    happy highly incredible liked loved lovely loves loving okay outstanding perfect perfectly recommend recommended super
+    superb terrific wonderful wow`,
+  es: `buen buena bueno encanta excelente genial gracias gusta increíble mejor perfecta perfecto`,
+  fr: `adore bon bonne bravo excellente génial géniale meilleur meilleure merci parfait parfaite`,
+  he: `מעולה מצוין טוב תודה`,
+  hi: `अच्छा अच्छी बढ़िया शानदार धन्यवाद`,
+  id: `bagus baik keren mantap terbaik`,
+  it: `bella bello buona buono eccellente fantastico grazie migliore ottima ottimo perfetto`,
+  ja: `最高 良い 素晴らしい`,
+  ko: `최고 좋아요 좋습니다 감사합니다`,
+  nl: `bedankt geweldig goed goede uitstekend`,
+  pl: `dobra dobry dziękuję najlepsza polecam świetna świetny`,
+  pt: `adorei boa bom melhor obrigada obrigado ótima ótimo perfeito`,
+  ru: `лучшее лучший отлично отличное отличный спасибо супер хорошее хороший хорошо`,
+  sv: `bra bäst bästa tack utmärkt`,
+  th: `ดี ดีมาก เยี่ยม ขอบคุณ`,
+  tr: `güzel harika iyi mükemmel teşekkürler`,
+  zh: `不错 不錯 很棒 最好 完美 喜欢 喜歡 谢谢 謝謝`,
+};
+
+const WORDS = new Set([BY_LANGUAGE, PRAISE].flatMap(Object.values).join(" ").split(/\s+/));
 /** Japanese writes its grammar in hiragana. The other characters are Chinese function words. */
 const GRAMMAR =
   /^[\p{sc=Hiragana}ー的了是很太我你他她它们們这這那个個也都和就不没沒有在但而且还還又吗嗎呢吧啊一些好要会會能用多更私]+$/u;

@@ -24,3 +24,14 @@ test("a merge keeps the additions and removals of both editors", () => {
   const expected = [topic("Renamed", "b", "e", "d"), topic("New", "t", "m"), topic("Theirs", "x")];
   expect(mergeRows(rows, base, latest).map(topicOf)).toEqual(expected);
 });
+
+test("a merge keeps either editor's change to the matching rule", () => {
+  const base = topic("AI", "ai");
+  const switched = { ...base, match: "words" };
+  const extended = topic("AI", "ai", "llm");
+  for (const [mine, theirs] of [
+    [switched, extended],
+    [extended, switched],
+  ])
+    expect(mergeRows([rowOf(mine, base)], [base], [theirs]).map(topicOf)).toEqual([{ ...extended, match: "words" }]);
+});

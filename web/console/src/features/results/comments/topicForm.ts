@@ -14,15 +14,17 @@ export interface TopicRow {
   key: number;
   name: string;
   keywords: string;
+  /** Missing if the keywords match anywhere, as in the node's responses. */
+  match: Topic["match"];
   /** Missing in a new row. */
   stored?: Topic;
 }
 
 let nextKey = 0;
 
-export function rowOf({ name, keywords }: Topic, stored?: Topic): TopicRow {
+export function rowOf({ name, keywords, match }: Topic, stored?: Topic): TopicRow {
   nextKey += 1;
-  return { key: nextKey, name, keywords: keywords.join(", "), stored };
+  return { key: nextKey, name, keywords: keywords.join(", "), match, stored };
 }
 
 const isSame = (left: string, right: string): boolean => left.toLowerCase() === right.toLowerCase();
@@ -31,11 +33,11 @@ const unique = (texts: string[]): string[] => [...new Map(texts.map((text) => [t
 
 export const isFilled = ({ name, keywords }: TopicRow): boolean => (name + keywords).trim() !== "";
 
-export function topicOf({ name, keywords, stored }: TopicRow): Topic {
+export function topicOf({ name, keywords, match, stored }: TopicRow): Topic {
   const typed = keywords.split(SEPARATOR).map((keyword) => keyword.replace(PADDING, ""));
   // A keyword from the API can contain a separator.
   const isUnchanged = stored?.keywords.join(", ") === keywords;
-  return { name: name.trim(), keywords: isUnchanged ? stored.keywords : unique(typed.filter(Boolean)) };
+  return { name: name.trim(), keywords: isUnchanged ? stored.keywords : unique(typed.filter(Boolean)), match };
 }
 
 function checkName(name: string, earlier: TopicRow[]): string | null {
@@ -65,8 +67,10 @@ export function checkRows(rows: TopicRow[]): Problem[] {
 
 /** Applies a colleague's changes from `base` to `latest` to the rows. A change to a topic wins over its removal. */
 export function mergeRows(rows: TopicRow[], base: Topic[], latest: Topic[]): TopicRow[] {
-  const isInBase = ({ name, keywords }: Topic): boolean =>
-    base.some((topic) => topic.name === name && topic.keywords.join("\n") === keywords.join("\n"));
+  const isInBase = ({ name, keywords, match }: Topic): boolean =>
+    base.some(
+      (topic) => topic.name === name && topic.match === match && topic.keywords.join("\n") === keywords.join("\n"),
+    );
   const merged = rows.flatMap((row) => {
     const mine = topicOf(row);
     const theirs = latest.find(({ name }) => isSame(name, row.stored?.name ?? mine.name));
@@ -74,7 +78,9 @@ export function mergeRows(rows: TopicRow[], base: Topic[], latest: Topic[]): Top
     if (!theirs) return rowOf(mine);
     const isKept = (keyword: string): boolean =>
       !row.stored?.keywords.includes(keyword) || (mine.keywords.includes(keyword) && theirs.keywords.includes(keyword));
-    return rowOf({ name: mine.name, keywords: unique([...theirs.keywords, ...mine.keywords].filter(isKept)) }, theirs);
+    const keywords = unique([...theirs.keywords, ...mine.keywords].filter(isKept));
+    const { match } = row.stored && row.stored.match !== mine.match ? mine : theirs;
+    return rowOf({ name: mine.name, keywords, match }, theirs);
   });
   const added = latest.filter((topic) => !isInBase(topic) && !merged.some(({ stored }) => stored === topic));
   return [...merged, ...added.map((topic) => rowOf(topic, topic))];

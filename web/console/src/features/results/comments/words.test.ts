@@ -27,3 +27,12 @@ test.each(SAMPLES)("a browser without a segmenter suggests %s", (word, ...texts)
 test("a word counts once per comment", () => {
   expect(frequentWords(["spam spam spam", "export slow", "slow export", "slow"])).toEqual(["slow", "export"]);
 });
+
+test("praise is not suggested", () => {
+  expect(frequentWords(["Excellent, the best export", "Best export. Excellent!"])).toEqual(["export"]);
+});
+
+test("words are ranked by the comments that their topic would match", () => {
+  const texts = ["app sync", "app sync", "app", "syncing", "synced", "apple", "apply", "whatsapp"];
+  expect(frequentWords(texts)).toEqual(["sync", "app"]);
+});

@@ -1,8 +1,11 @@
 // Finds the words that many comments share.
 
+import { foldCase, patternOf } from "./keywords";
 import { isStopWord } from "./stopWords";
 
 const WORDS_MAX = 12;
+/** Only the most frequent whole words are counted again as keywords. */
+const CANDIDATES_MAX = 60;
 /** Only the start of a longer comment is read, so that the page stays responsive. */
 const TEXT_LENGTH_MAX = 400;
 const ADDRESS = /https?:\/\/[!-~]+|[\w.+-]+@[\w.-]+/g;
@@ -22,19 +25,28 @@ function isMeaningful(word: string): boolean {
   return word.length >= lengthMin && /\p{L}/u.test(word) && !isStopWord(word);
 }
 
-/** Returns the words that occur in several texts, starting with the most frequent. A search finds each of them. */
+function mostFrequent(counts: [string, number][], limit: number): string[] {
+  return counts
+    .filter(([word, count]) => count > 1 && isMeaningful(word))
+    .sort((a, b) => b[1] - a[1])
+    .slice(0, limit)
+    .map(([word]) => word);
+}
+
+/** Returns the words that occur in several texts, ordered by the number of texts that a new topic would match. */
 export function frequentWords(texts: string[]): string[] {
   const split = wordSplitter();
+  const starts = texts.map((text) => text.slice(0, TEXT_LENGTH_MAX).replace(ADDRESS, " "));
   const counts = new Map<string, number>();
-  for (const text of texts) {
-    const lowercase = text.slice(0, TEXT_LENGTH_MAX).normalize().replaceAll("İ", "i").toLowerCase();
-    const words = split(lowercase.replace(ADDRESS, " ").replace(/['’]/g, " "));
+  for (const text of starts) {
+    const words = split(text.normalize().replaceAll("İ", "i").toLowerCase().replace(/['’]/g, " "));
     for (const word of new Set(words.map((word) => word.replace(KOREAN_PARTICLE, ""))))
       counts.set(word, (counts.get(word) ?? 0) + 1);
   }
-  return [...counts]
-    .filter(([word, count]) => count > 1 && isMeaningful(word))
-    .sort((a, b) => b[1] - a[1])
-    .slice(0, WORDS_MAX)
-    .map(([word]) => word);
+  const folded = starts.map(foldCase);
+  const matches = mostFrequent([...counts], CANDIDATES_MAX).map((word): [string, number] => {
+    const pattern = patternOf(word, "words");
+    return [word, folded.filter((text) => text.search(pattern) >= 0).length];
+  });
+  return mostFrequent(matches, WORDS_MAX);
 }

@@ -3,7 +3,7 @@ import { type ReactNode, useRef, useState } from "react";
 import type { Campaign } from "@/api/types";
 import { Button } from "@/ui/Button";
 import { Select, TextField } from "@/ui/Field";
-import { type Days, PRESETS } from "./dates";
+import { type Days, describeDays, PRESETS } from "./dates";
 import { FilterDialog } from "./FilterDialog";
 import type { Filter, Filters } from "./filter";
 import { describeFilter, type Subject } from "./subjects";
@@ -32,7 +32,7 @@ export function FilterBar({
     addButton.current?.focus();
   }
   return (
-    <fieldset className="row result-filters" aria-label="Filters">
+    <fieldset className="row result-filters screen-only" aria-label="Filters">
       <Select
         label="Date range"
         hideLabel
@@ -81,5 +81,21 @@ export function FilterBar({
         />
       )}
     </fieldset>
+  );
+}
+
+/** Replaces the filter bar on paper. */
+export function PrintedFilters({ filters, subjects }: { filters: Filters; subjects: Subject[] }): ReactNode {
+  return (
+    <div className="print-only">
+      <p>
+        <strong>Date range:</strong> {describeDays(filters.days)}
+      </p>
+      {filters.conditions.map((filter) => (
+        <p key={JSON.stringify(filter)}>
+          <strong>Filter:</strong> {describeFilter(filter, subjects).join(" · ")}
+        </p>
+      ))}
+    </div>
   );
 }

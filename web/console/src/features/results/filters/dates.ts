@@ -73,6 +73,13 @@ export function formatPeriod(period: string, interval: Interval): string {
   return interval === "day" ? day : day.replace("1 ", "");
 }
 
+/** `1 Apr 2027 to 30 Jun 2027 (UTC)`. Both days must be valid or empty. */
+export function describeDays({ from, to }: Days): string {
+  const [first, last] = [from, to].map((day) => day && formatPeriod(day, "day"));
+  if (!first) return last ? `Up to ${last} (UTC)` : "All time";
+  return last ? `${first} to ${last} (UTC)` : `From ${first} (UTC)`;
+}
+
 const shortDayFormat = new Intl.DateTimeFormat("en-GB", { timeZone: "UTC", day: "numeric", month: "short" });
 
 /** `1 Apr – 30 Jun`, with years unless both times are in the current year. */

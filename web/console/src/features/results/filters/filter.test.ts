@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { periodsBetween } from "./dates";
+import { describeDays, periodsBetween } from "./dates";
 import { readFilters } from "./filter";
 import { previousPeriod } from "./previous";
 
@@ -28,4 +28,14 @@ test("the previous period follows the calendar, and is as long as the part that 
 test("invalid parameters are errors", () => {
   const queries = ["range=x", "to=2027-02-30", "from=x", 'filter=["a","constructor",""]', 'filter=["a","between","1"]'];
   for (const query of queries) expect(read(query).error, query).not.toBeNull();
+});
+
+test("a printed date range can be open at either end", () => {
+  const texts = ["", "range=7d", "from=2026-05-01", "to=2026-05-01"].map((query) => describeDays(read(query).days));
+  expect(texts).toEqual([
+    "All time",
+    "26 Dec 2026 to 1 Jan 2027 (UTC)",
+    "From 1 May 2026 (UTC)",
+    "Up to 1 May 2026 (UTC)",
+  ]);
 });

@@ -11,6 +11,7 @@ const OPERATORS = {
   is: (value: string) => ({ $in: [value] }),
   not: (value: string) => ({ $nin: [value] }),
   contains: (value: string) => ({ $contains: value }),
+  lacks: (value: string) => ({ $not: { $contains: value } }),
   min: (value: string) => ({ $gte: toNumber(value) }),
   max: (value: string) => ({ $lte: toNumber(value) }),
   between: (value: string) => ({ $gte: toNumber(value.split("-")[0]), $lte: toNumber(value.split("-")[1]) }),

@@ -6,7 +6,7 @@ import { viewOf } from "../questions/viewOf";
 import { STOPS } from "../tour/stops";
 import { type Condition, type Filter, namesIn, TOPIC } from "./filter";
 
-/** A question, an attribute, the language, the page or the topic, with the conditions that a filter can test. */
+/** A question, an attribute, the language, the page, the status or the topic, with the conditions of its filters. */
 export interface Subject {
   name: string;
   label: string;
@@ -19,6 +19,7 @@ const ATTRIBUTE_CONDITIONS: Condition[] = [
   { label: "Is", operator: "is" },
   { label: "Is not", operator: "not" },
   { label: "Contains", operator: "contains" },
+  { label: "Does not contain", operator: "lacks" },
   { label: "At least", operator: "min" },
   { label: "At most", operator: "max" },
   { label: "Is set", operator: "set", value: "" },
@@ -38,6 +39,20 @@ export const PAGE_SUBJECT: Subject = {
   conditions: ATTRIBUTE_CONDITIONS.filter(({ operator }) => operator !== "min" && operator !== "max"),
 };
 
+const STATUS_SUBJECT: Subject = {
+  name: "$state",
+  label: "Status",
+  conditions: [
+    { label: "Finished", operator: "is", value: "completed" },
+    { label: "Not finished", operator: "not", value: "completed" },
+  ],
+};
+
+const ANSWERED_CONDITIONS: Condition[] = [
+  { label: "Is answered", operator: "set", value: "" },
+  { label: "Is not answered", operator: "unset", value: "" },
+];
+
 const topicSubject = (topics: string[]): Subject => ({
   name: TOPIC,
   label: "Topic",
@@ -56,7 +71,10 @@ const attributeSubject = (name: string): Subject => ({
 });
 
 function questionSubjects(question: ResultQuestion): Subject[] {
-  const answer = { name: `answer.${question.key}`, label: question.title, conditions: viewOf(question).conditions };
+  // The other types have their own labels for these conditions, such as "Has a comment".
+  const answered = ["rating", "one", "some"].includes(question.type) ? ANSWERED_CONDITIONS : [];
+  const conditions = [...viewOf(question).conditions, ...answered];
+  const answer = { name: `answer.${question.key}`, label: question.title, conditions };
   const writeIn = { name: `${answer.name}.${OTHER}`, label: `${question.title} (Other)`, conditions: TEXT_CONDITIONS };
   const hasWriteIn =
     "choices" in question && question.key === question.id && question.choices.some(({ key }) => key === OTHER);
@@ -70,6 +88,7 @@ export function subjectsOf(questions: ResultQuestion[], attributes: string[], to
     ...(topics.length > 0 ? [topicSubject(topics)] : []),
     LANGUAGE_SUBJECT,
     ...(isSurvey ? [PAGE_SUBJECT] : []),
+    STATUS_SUBJECT,
     ...attributes.map(attributeSubject),
   ];
 }
@@ -85,7 +104,11 @@ const STOPS_SUBJECT: Subject = {
   ],
 };
 
-export const tourSubjects = (attributes: string[]): Subject[] => [STOPS_SUBJECT, ...attributes.map(attributeSubject)];
+export const tourSubjects = (attributes: string[]): Subject[] => [
+  STOPS_SUBJECT,
+  STATUS_SUBJECT,
+  ...attributes.map(attributeSubject),
+];
 
 /** Returns the subject of a link's filter that the dialog does not offer. */
 function unlistedSubject(name: string): Subject {

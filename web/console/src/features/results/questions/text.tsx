@@ -10,6 +10,7 @@ export const TEXT_CONDITIONS: Condition[] = [
   { label: "Has a comment", operator: "set", value: "" },
   { label: "Has no comment", operator: "unset", value: "" },
   { label: "Contains", operator: "contains" },
+  { label: "Does not contain", operator: "lacks" },
 ];
 
 export function textView({ key, isNumber }: FreeText): QuestionView {
@@ -19,14 +20,15 @@ export function textView({ key, isNumber }: FreeText): QuestionView {
     render: (_, { latest }) => {
       const answers = latest.map((data) => own(data, key));
       const valid = answers.filter((answer) => typeof answer === "string" || (isNumber && typeof answer === "number"));
+      // Only numbers are printed, because the other quotes are contact details.
       return (
         <>
           {[...new Set(valid.map(String))].slice(0, QUOTES_MAX).map((text) => (
-            <blockquote key={text} className="result-quote user-text">
+            <blockquote key={text} className={`result-quote user-text ${isNumber ? "" : "screen-only"}`}>
               {text}
             </blockquote>
           ))}
-          <p>
+          <p className="screen-only">
             <ResponsesLink filter={[`answer.${key}`, "set", ""]}>Read all answers</ResponsesLink>
           </p>
         </>

@@ -21,7 +21,7 @@ export interface Measure {
 }
 
 export interface CardContext {
-  /** The data of the newest responses. */
+  /** The data of the newest responses. Empty if the Comments card shows the answers. */
   latest: Record<string, unknown>[];
   /** How often the campaign was shown, or null if responses are filtered out or were removed. */
   shown: number | null;

@@ -72,7 +72,7 @@ function StopTable({ tour: { users, stops }, titles }: { tour: Schemas["TourSumm
         empty="No users match the filters."
       />
       {stops.some(({ missing }) => missing > 0) && (
-        <p>
+        <p className="screen-only">
           <ResponsesLink filter={[`answer.${STOPS}`, "is", "missing"]}>
             List the users who missed a target
           </ResponsesLink>
