@@ -201,6 +201,10 @@ mutants! {
     RetentionCutoffFalls,
     /// The cutoff follows a clock that jumps ahead.
     RetentionTrustsClock,
+    /// A user with an imported completion gets the campaign.
+    ImportIgnored,
+    /// A merge loses the old ID's imported completion.
+    MergeDropsImport,
 }
 
 /// Environment variable that holds the name of the active mutant, or [`NONE`].

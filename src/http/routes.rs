@@ -62,7 +62,7 @@ const WRITE_KEY_ROUTE: &str = "/v1/batch";
 const LINKS_ROUTE: &str = "/v1/campaigns/{id}/links";
 
 /// The routes that the audit log records. A handler can replace the action with [`audit::set_action`].
-const AUDITED_ROUTES: [(Method, &str, Action, Target); 27] = [
+const AUDITED_ROUTES: [(Method, &str, Action, Target); 28] = [
     (Method::POST, "/v1/sso/sign-out", Action::Always("sso.sign_out"), Target::SetByHandler),
     (Method::PUT, "/v1/settings", Action::Always("settings.update"), Target::SetByHandler),
     (Method::PUT, "/v1/topics", Action::Always("topics.update"), Target::SetByHandler),
@@ -74,6 +74,7 @@ const AUDITED_ROUTES: [(Method, &str, Action, Target); 27] = [
     (Method::DELETE, "/v1/campaigns/{id}", Action::Always("campaign.delete"), Target::Path),
     (Method::POST, "/v1/campaigns/{id}/launch", Action::Always("campaign.launch"), Target::Path),
     (Method::POST, "/v1/campaigns/{id}/users", Action::Always("campaign.add_users"), Target::Path),
+    (Method::POST, "/v1/campaigns/{id}/finished", Action::Always("campaign.mark_finished"), Target::Path),
     (Method::POST, "/v1/campaigns/{id}/links", Action::Always("campaign.links"), Target::Path),
     (Method::POST, "/v1/campaigns/{id}/test", Action::Always("campaign.test"), Target::Path),
     (Method::GET, "/v1/campaigns/{id}/answers", Action::Always("campaign.export"), Target::Path),
@@ -234,6 +235,12 @@ pub static ROUTES: &[ApiRoute] = &[
         method: Method::POST,
         access: PUBLISHERS_AND_EDITORS,
         handler: || web::post().to(campaigns::users),
+    },
+    ApiRoute {
+        path: "/v1/campaigns/{id}/finished",
+        method: Method::POST,
+        access: PUBLISHERS_AND_EDITORS,
+        handler: || web::post().to(campaigns::finished::mark),
     },
     ApiRoute {
         path: "/v1/campaigns/{id}/links",

@@ -12,6 +12,8 @@ pub const AUDIT_ENTRIES_MAX: usize = 10_000;
 
 /// Actions that scripts and dashboards repeat so often that they would evict all other entries.
 const ROUTINE_ACTIONS: [&str; 3] = ["campaign.export", "campaign.add_users", "campaign.links"];
+/// Routine from rule version 12.
+const IMPORT_ACTIONS: [&str; 2] = ["campaign.mark_finished", "campaign.unmark_finished"];
 /// How long after an entry a repeat of its routine action is added to it.
 const REPEAT_PERIOD: Millis = Millis(3_600_000);
 /// The number of an entry's newest repeats whose retried commands are recognized.
@@ -40,8 +42,9 @@ pub struct AuditEntry {
 impl_extensible!(AuditEntry, released: 0, first: u64, as_released: |_| false, until 6: |entry| entry.repeats == 0);
 
 impl AuditEntry {
-    fn is_repeat_of(&self, earlier: &AuditEntry) -> bool {
-        ROUTINE_ACTIONS.contains(&self.action.as_str())
+    fn is_repeat_of(&self, earlier: &AuditEntry, version: Version) -> bool {
+        let action = self.action.as_str();
+        (ROUTINE_ACTIONS.contains(&action) || version >= Version::IMPORTS && IMPORT_ACTIONS.contains(&action))
             && (&self.key, &self.action, &self.target) == (&earlier.key, &earlier.action, &earlier.target)
             && self.at < earlier.at.plus(REPEAT_PERIOD)
     }
@@ -57,7 +60,7 @@ impl AuditLog {
         if self.iter().any(|known| known.id == entry.id || known.repeat_ids.contains(&entry.id)) {
             return;
         }
-        let Some(index) = self.iter().rposition(|known| version.counts_audit_repeats() && entry.is_repeat_of(known)) else {
+        let Some(index) = self.iter().rposition(|known| version.counts_audit_repeats() && entry.is_repeat_of(known, version)) else {
             return self.restore(entry);
         };
         let first = Arc::make_mut(&mut Arc::make_mut(&mut self.0)[index]);

@@ -9,11 +9,12 @@
 //! | Open deliveries | The replay buffer, and one per campaign and device | Settling |
 //! | Records | `limits.records_per_user` | The end of the window and its carry |
 //! | Permanent records | 16,384 more | A reset, or archiving or deleting their campaign. Those of direct publishes never expire. |
-//! | Assignments, remembered answers | One per campaign | Archiving or deleting the campaign |
+//! | Assignments, remembered answers, imported completions | One per campaign | Archiving or deleting the campaign |
 //! | Unfinished responses that still count, and a dismissed checklist's ticks | One entry per campaign, with a response per merged ID | The next round's delivery, a reset, or archiving or deleting the campaign |
 //! | Former keys of responses that a merge has moved | One per response and merge | Deleting the response, or removing its campaign |
 //! | Listings, event counts | One per campaign | Ending the campaign through the API. Counts also expire. |
 //! | Attributes | 64, and 4 KiB in total | 400 days without an update (30 if anonymous) |
+//! | Recorded event values | 1 KiB per trigger, delivery or record | The expiry of the trigger, the end of late answers, or retention |
 //! | Event IDs | 1,024 | 24 hours |
 //! | Showings that the cap counts | 20 | The end of the cap's period |
 //! | Devices | `limits.connections_per_user`, and as many on a lease | A close, or the end of the lease |

@@ -3,8 +3,8 @@
 //! An `index` is the delivery's position in the user's replay buffer.
 
 use super::features::{
-    cap, checklists, deliveries, experiments, follow_up, lapse, moves, recording, requests, rounds, targeting, test_delivery, triggers,
-    unfinished, visitors,
+    cap, checklists, deliveries, event_values, experiments, follow_up, imports, lapse, moves, recording, requests, rounds, targeting,
+    test_delivery, triggers, unfinished, visitors,
 };
 use super::model::effect::Offer;
 use super::model::reply::Confirm;
@@ -83,6 +83,7 @@ pub(super) fn after_offers(user: &mut User, context: &Context<'_>) {
     if user.buffer.campaign_count() > 0 {
         rounds::schedule_campaign_timers(user, context);
     }
+    event_values::free_unneeded(user, context);
 }
 
 /// An ack whose data was extended or dropped.
@@ -214,9 +215,10 @@ pub(super) fn on_answer_after_deletion(context: &mut Context<'_>, record: &Settl
 }
 
 /// Lets the user receive a campaign with this ID again.
-pub(super) fn on_reset(user: &mut User, context: &Context<'_>, id: &EngagementId) {
-    if let Some(campaign) = context.campaigns.get(id) {
-        user.participations.update(campaign.number, |own| (own.result, own.unfinished) = (None, None));
+pub(super) fn on_reset(user: &mut User, context: &mut Context<'_>, id: &EngagementId) {
+    if let Some(number) = context.campaigns.get(id).map(|campaign| campaign.number) {
+        imports::store(user, context, number, None);
+        user.participations.update(number, |own| (own.result, own.unfinished) = (None, None));
     }
     user.evaluated_change.invalidate();
 }

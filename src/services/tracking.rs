@@ -25,7 +25,9 @@ use crate::ledger::model::ids::{ShardId, UserId};
 use crate::ledger::model::reply::TrackReply;
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
+use crate::ledger::targeting::attributes::Attributes;
 use crate::ledger::targeting::condition::Comparison;
+use crate::ledger::targeting::recorded::{RecordedProperties, RecordedValues};
 use crate::ledger::targeting::trigger::{Evaluation, Event, Track, Trigger};
 use crate::ledger::{Command, Reply};
 use crate::telemetry::names;
@@ -63,13 +65,22 @@ pub struct Triggers {
     by_event: BTreeMap<String, Vec<Trigger>>,
     /// Follows the rule version of shard 0, so that all nodes get the same results during an upgrade.
     comparison: Comparison,
+    recorded: Vec<RecordedProperties>,
+}
+
+/// The results for an event that matches a trigger.
+struct Matched {
+    /// One for each trigger that names the event.
+    evaluations: Vec<Evaluation>,
+    /// Set if a campaign records properties of the event.
+    values: Option<RecordedValues>,
 }
 
 impl Triggers {
-    fn new(digest: u64, triggers: Vec<Trigger>, comparison: Comparison) -> Triggers {
+    fn new(digest: u64, triggers: Vec<Trigger>, comparison: Comparison, recorded: Vec<RecordedProperties>) -> Triggers {
         let mut by_event: BTreeMap<String, Vec<Trigger>> = BTreeMap::new();
         triggers.into_iter().for_each(|trigger| by_event.entry(trigger.event.to_string()).or_default().push(trigger));
-        Triggers { digest, by_event, comparison }
+        Triggers { digest, by_event, comparison, recorded }
     }
 
     /// Returns whether any campaign names the event.
@@ -94,6 +105,17 @@ impl Triggers {
     fn evaluate(&self, event: &Event) -> Option<Vec<Evaluation>> {
         let evaluations = event.evaluate(self.by_event.get(event.name.as_str())?, LedgerTime(clock::cluster_ms()), self.comparison);
         evaluations.iter().any(|evaluation| evaluation.is_match).then_some(evaluations)
+    }
+
+    /// Adds the recorded values. `properties` is called only if there are any.
+    fn with_values(&self, evaluations: Vec<Evaluation>, properties: impl FnOnce() -> Attributes) -> Matched {
+        let is_matched = |own: &&RecordedProperties| evaluations.contains(&Evaluation { trigger: own.trigger, is_match: true });
+        let recorded = Vec::from_iter(self.recorded.iter().filter(is_matched));
+        Matched { values: (!recorded.is_empty()).then(|| RecordedValues::select(recorded, &properties())), evaluations }
+    }
+
+    fn test(&self, event: &Event) -> Option<Matched> {
+        Some(self.with_values(self.evaluate(event)?, || event.properties.clone()))
     }
 }
 
@@ -164,11 +186,19 @@ impl Events {
             tokio::time::sleep_until(next.into()).await;
         }
         let (check, checked_at) = (self.check_count.fetch_add(1, Ordering::SeqCst) + 1, Some(clock::monotonic()));
-        let triggers = match self.read.targeting(CAMPAIGN_SHARD, &TargetingQuery::Triggers { known: cache.triggers.digest }).await? {
-            TargetingReply::Triggers { digest, triggers } => Arc::new(Triggers::new(digest, triggers, Comparison::BySpelling)),
-            TargetingReply::TriggersByMeaning { digest, triggers } => Arc::new(Triggers::new(digest, triggers, Comparison::ByMeaning)),
+        let known = cache.triggers.digest;
+        let (reply, recorded) = match self.read.targeting(CAMPAIGN_SHARD, &TargetingQuery::TriggersWithProperties { known }).await? {
+            TargetingReply::TriggersWithProperties(reply, recorded) => (*reply, recorded),
+            TargetingReply::Unsupported => (self.read.targeting(CAMPAIGN_SHARD, &TargetingQuery::Triggers { known }).await?, Vec::new()),
+            reply => (reply, Vec::new()),
+        };
+        let triggers = match reply {
+            TargetingReply::Triggers { digest, triggers } => Arc::new(Triggers::new(digest, triggers, Comparison::BySpelling, recorded)),
+            TargetingReply::TriggersByMeaning { digest, triggers } => {
+                Arc::new(Triggers::new(digest, triggers, Comparison::ByMeaning, recorded))
+            }
             TargetingReply::TriggersWithShortForms { digest, triggers } => {
-                Arc::new(Triggers::new(digest, triggers, Comparison::WithShortForms))
+                Arc::new(Triggers::new(digest, triggers, Comparison::WithShortForms, recorded))
             }
             TargetingReply::SameTriggers => Arc::clone(&cache.triggers),
             // No trigger can exist while an older node owns the shard.
@@ -200,18 +230,19 @@ impl Events {
         self.recent.record_from(event.name.as_str(), !track.is_visitor);
         let cache = self.cache.load_full();
         let is_recent = cache.checked_at.is_some_and(|at| clock::monotonic() < at + CACHE_LIFETIME);
-        let evaluations = match is_recent.then(|| cache.triggers.evaluate(event)).flatten() {
-            Some(evaluations) => Some(evaluations),
-            None => self.triggers().await?.evaluate(event),
+        let matched = match is_recent.then(|| cache.triggers.test(event)).flatten() {
+            Some(matched) => Some(matched),
+            None => self.triggers().await?.test(event),
         };
-        self.commit(user, track, evaluations, |triggers| triggers.evaluate(event)).await
+        self.commit(user, track, matched, |triggers| triggers.test(event)).await
     }
 
-    /// Like [`Events::track`], for an event of a batch. `parse` returns the whole event if it has to be tested again.
+    /// Like [`Events::track`], for an event of a batch. `parse` returns the whole event if its properties are needed.
     pub(crate) async fn track_batched(&self, user: &UserId, event: TestedEvent<'_>, parse: impl Fn() -> Event) -> Result<(), EventError> {
         let TestedEvent { header, is_anonymous, occurred_at, triggers, matches } = event;
         let track = Track { is_anonymous, occurred_at, ..new_track(header, 0) };
-        self.commit(user, track, triggers.evaluations(header.name.as_str(), matches), |triggers| triggers.evaluate(&parse())).await
+        let matched = triggers.evaluations(header.name.as_str(), matches).map(|all| triggers.with_values(all, || parse().properties));
+        self.commit(user, track, matched, |triggers| triggers.test(&parse())).await
     }
 
     /// Commits `track` with the given evaluations. If the triggers have changed, `evaluate` tests the event again.
@@ -219,13 +250,17 @@ impl Events {
         &self,
         user: &UserId,
         track: Track,
-        mut matching: Option<Vec<Evaluation>>,
-        evaluate: impl Fn(&Triggers) -> Option<Vec<Evaluation>>,
+        mut matching: Option<Matched>,
+        evaluate: impl Fn(&Triggers) -> Option<Matched>,
     ) -> Result<(), EventError> {
         let (deadline, mut is_retry) = (clock::monotonic() + self.timeout, false);
-        while let Some(evaluations) = matching {
+        while let Some(Matched { evaluations, values }) = matching {
             let track = Track { evaluations, ..track.clone() };
-            match self.users.call(Command::Track { user: user.clone(), track }).await?.reply {
+            let command = match values {
+                Some(values) => Command::TrackWithValues { user: user.clone(), track, values },
+                None => Command::Track { user: user.clone(), track },
+            };
+            match self.users.call(command).await?.reply {
                 Reply::Track(TrackReply::Done) => {
                     counter!(names::EVENTS_TOTAL, "result" => "committed").increment(1);
                     return Ok(());

@@ -195,6 +195,7 @@ pub fn command_bytes(command: &Command) -> u64 {
         | Command::VisitorResponses { .. }
         | Command::Request { .. }
         | Command::List { .. }
+        | Command::Import { .. }
         | Command::Test { .. }
         | Command::TestVariant { .. }
         | Command::StartPicker { .. }
@@ -212,6 +213,9 @@ pub fn command_bytes(command: &Command) -> u64 {
         Command::CopyCampaign(campaign) => campaign_bytes(campaign.spec()),
         Command::SetAttributes { patch, .. } | Command::Identify { identify: Identify { patch, .. }, .. } => 16 + patch.bytes(),
         Command::Track { track, .. } => 32 + track.event.as_str().len() + size_of_val(&*track.evaluations),
+        Command::TrackWithValues { track, values, .. } => {
+            32 + track.event.as_str().len() + size_of_val(&*track.evaluations) + values.bytes()
+        }
         Command::Audit(entry) => 64 + entry.key.len() + entry.target.len() + entry.request_id.len(),
         Command::SaveTeamSettings { settings, .. } | Command::CopyTeamSettings(settings) => {
             256 + settings.theme.as_ref().map_or(0, |theme| theme.0.len())

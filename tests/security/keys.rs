@@ -49,6 +49,7 @@ const ROUTE_ROLES: &[(&str, &str, &[&str])] = &[
     ("patch", "/v1/campaigns/{id}", &["publish", "editor"]),
     ("delete", "/v1/campaigns/{id}", &["publish", "editor"]),
     ("post", "/v1/campaigns/{id}/users", &["publish", "editor"]),
+    ("post", "/v1/campaigns/{id}/finished", &["publish", "editor"]),
     ("post", "/v1/campaigns/{id}/links", &["publish"]),
     ("post", "/v1/campaigns/{id}/launch", &["publish", "editor"]),
     ("post", "/v1/campaigns/{id}/test", &["publish", "editor"]),

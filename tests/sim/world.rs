@@ -41,12 +41,12 @@ use crate::workloads::campaigns;
 use crate::workloads::cap;
 use crate::workloads::experiment;
 use crate::workloads::publisher;
-use crate::workloads::requests;
 use crate::workloads::sign_ins;
 use crate::workloads::survey;
 use crate::workloads::triggers;
 use crate::workloads::visitors;
 use crate::workloads::webhook;
+use crate::workloads::{imports, requests};
 
 /// The virtual time that each host runs per turn.
 const TICK: Duration = Duration::from_millis(2);
@@ -294,6 +294,7 @@ async fn run_workloads(context: Context, signals: Rc<Signals>, plan: Plan) {
     workloads.extend(plan.has_cap.then(|| cap::start(&context, seed ^ 0x6361_7073)));
     workloads.extend(plan.has_requests.then(|| requests::start(&context, &plan)));
     workloads.extend(plan.has_visitors.then(|| visitors::start(&context, seed)));
+    workloads.extend((seed % 5 == 2).then(|| imports::start(&context, seed)));
     while !signals.is_healed.get() {
         tokio::time::sleep(Duration::from_millis(20)).await;
     }

@@ -431,6 +431,22 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/campaigns/{id}/finished": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post: operations["markFinished"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/campaigns/{id}/launch": {
         parameters: {
             query?: never;
@@ -1447,6 +1463,10 @@ export interface components {
             unseen_after?: string | null;
             window: string;
         };
+        CampaignFinished: {
+            undo?: boolean | null;
+            users: components["schemas"]["FinishedItem"][];
+        };
         CampaignGoal: {
             event: string;
             match?: components["schemas"]["Condition"] | null;
@@ -1668,6 +1688,12 @@ export interface components {
             since: number;
             warnings?: string[];
         };
+        EventProperties: {
+            campaign: string;
+            properties: {
+                [key: string]: unknown;
+            };
+        };
         ExperimentAnswer: {
             baseline: string;
             crossed: number;
@@ -1712,6 +1738,24 @@ export interface components {
             outcomes_cursor?: string | null;
             warnings?: string[];
         };
+        FinishedAnswer: {
+            marked: number;
+            results: components["schemas"]["FinishedResult"][];
+            unchanged: number;
+            warnings: string[];
+        };
+        FinishedItem: string | {
+            at?: number | null;
+            user: string;
+        };
+        FinishedResult: {
+            code?: components["schemas"]["Code"] | null;
+            detail?: string | null;
+            retry_after?: number | null;
+            status: components["schemas"]["FinishedStatus"];
+            user?: string | null;
+        };
+        FinishedStatus: "marked" | "unchanged" | "error";
         FoundUsers: {
             more: boolean;
             users: string[];
@@ -1774,6 +1818,10 @@ export interface components {
             step?: number | null;
             window: string;
         };
+        ImportedCompletion: {
+            at: number;
+            campaign: string;
+        };
         Item: {
             group?: string | null;
             id: string;
@@ -1825,6 +1873,7 @@ export interface components {
             visitors_enabled?: boolean;
             warnings?: string[];
         };
+        KeywordRule: "anywhere" | "words";
         Link: {
             token: string;
             url: string | null;
@@ -2148,11 +2197,14 @@ export interface components {
             };
             data?: unknown;
             duplicate?: boolean | null;
+            email?: unknown;
             late?: boolean | null;
+            name?: unknown;
             revision?: number | null;
             started_at: number;
             state: components["schemas"]["State"];
             step: number;
+            topics?: string[] | null;
             user: string;
             variant?: string | null;
             window: string;
@@ -2295,6 +2347,7 @@ export interface components {
         };
         Topic: {
             keywords: string[];
+            match?: components["schemas"]["KeywordRule"] | null;
             name: string;
         };
         Topics: {
@@ -2306,6 +2359,7 @@ export interface components {
             dismissed: number;
             dropped: number;
             expired: number;
+            imported?: number;
             listed: number;
             missing: number[];
             offered: number;
@@ -2395,8 +2449,10 @@ export interface components {
             cap_showings: number[];
             deliveries: components["schemas"]["ExportedDelivery"][];
             devices: components["schemas"]["DeviceAnswer"][];
+            event_properties: components["schemas"]["EventProperties"][];
             experiments: components["schemas"]["ExportedAssignment"][];
             exported_at: number;
+            imported: components["schemas"]["ImportedCompletion"][];
             listed_in: string[];
             merged_ids: string[];
             merged_into?: string | null;
@@ -4373,6 +4429,114 @@ export interface operations {
             };
         };
     };
+    markFinished: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["CampaignFinished"];
+            };
+        };
+        responses: {
+            200: {
+                headers: {
+                    "Engage-Warning": components["headers"]["Warning"];
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["FinishedAnswer"];
+                };
+            };
+            400: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            401: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            403: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            404: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            409: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            413: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            415: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     launchCampaign: {
         parameters: {
             query?: never;
@@ -4589,6 +4753,7 @@ export interface operations {
                 after?: string;
                 changed_since?: number;
                 columns?: string;
+                include?: string;
             };
             header?: never;
             path: {

@@ -91,6 +91,7 @@ impl RetryPolicy {
             | Command::Dismiss { .. }
             | Command::DismissWithData { .. }
             | Command::Track { .. }
+            | Command::TrackWithValues { .. }
             | Command::Request { .. } => RetryPolicy::UnlessFull,
             // A retry would find its own change and mistake it for a concurrent one.
             Command::Note { .. } => RetryPolicy::IfNotDone,

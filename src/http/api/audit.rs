@@ -25,7 +25,7 @@ pub struct AuditRecord {
     pub target: String,
     /// The `X-Request-Id` of the request. `redacted` if it contained the ID of the erased or exported user.
     pub request_id: String,
-    /// The number of requests. Repeats of `campaign.export`, `campaign.add_users` or `campaign.links` by one key on one
+    /// The number of requests. Repeats of an export, an added list, an import or a request for links by one key on one
     /// campaign within an hour share the entry of the first request.
     pub count: u64,
 }

@@ -378,7 +378,9 @@ impl Runner<'_> {
         // A merge adds both IDs to their ledgers, and analytics traffic must leave capacity for deliveries.
         for id in [user, anonymous] {
             let reply = read.targeting(read.shard_of(id), &TargetingQuery::Capacity).await?;
-            if let TargetingReply::Capacity(capacity) | TargetingReply::CapacityWithoutVisitors(capacity) = reply
+            if let TargetingReply::Capacity(capacity)
+            | TargetingReply::CapacityWithoutVisitors(capacity)
+            | TargetingReply::CapacityWithImports { capacity, .. } = reply
                 && capacity >= Capacity::DeliveriesOnly
             {
                 return Err(targeting::event_problem(self.api, EventError::Full));

@@ -120,8 +120,9 @@ pub(crate) fn changed_attributes(api: &Api, reply: Reply) -> Result<Attributes, 
 
 /// Track an event
 ///
-/// Counts the event towards the triggers and goals of campaigns. Events are not stored, and one that matches none is
-/// accepted and dropped. An event sent again with the same name and `id` within 24 hours counts once.
+/// Counts the event towards the triggers and goals of campaigns. One that matches none is accepted and dropped. Only
+/// the properties that a campaign lists in `record` are stored. An event sent again with the same name and `id` within
+/// 24 hours counts once.
 #[utoipa::path(
     post, path = "/v1/users/{user}/events", tag = "users", operation_id = "trackEvent",
     params(schemas::UserPath),

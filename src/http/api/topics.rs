@@ -2,7 +2,7 @@
 
 use actix_web::http::header::{CACHE_CONTROL, ETAG};
 use actix_web::{HttpRequest, HttpResponse, web};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa::openapi::schema::{ArrayBuilder, ObjectBuilder, Type};
 
@@ -11,6 +11,7 @@ use crate::http::problem::Problem;
 use crate::http::request::body;
 use crate::http::state::{Api, CallError};
 use crate::interfaces::ReadError;
+use crate::ledger::model::version::Version;
 use crate::ledger::responses::topics::Topic;
 use crate::ledger::storage::notes::NoteReply;
 use crate::protocol::api::topics::{self, KEYWORDS_MAX, TEXT_MAX_BYTES};
@@ -34,7 +35,8 @@ pub(crate) struct TopicsBody {
 
 /// A response has a topic if one of its text answers contains one of the keywords. Letter case is ignored, and accents
 /// must match.
-#[derive(Serialize, ToSchema)]
+// Also the form in the note.
+#[derive(Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Topic)]
 struct TopicBody {
@@ -43,6 +45,27 @@ struct TopicBody {
     name: String,
     #[schema(schema_with = keywords_schema, required = true)]
     keywords: Vec<String>,
+    #[serde(rename = "match", default, skip_serializing_if = "Option::is_none")]
+    rule: Option<KeywordRule>,
+}
+
+/// With `words`, a Latin, Greek or Cyrillic keyword must start a word, and one of up to three letters must be the whole
+/// word. The default, `anywhere`, also finds a keyword inside a word. Responses omit the default.
+#[derive(PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+enum KeywordRule {
+    Anywhere,
+    Words,
+}
+
+fn to_bodies(topics: Vec<Topic>) -> Vec<TopicBody> {
+    let body = |Topic { name, keywords, matches_words }| TopicBody { name, keywords, rule: matches_words.then_some(KeywordRule::Words) };
+    topics.into_iter().map(body).collect()
+}
+
+/// Returns the lowest rule version that applies the topics correctly. Older nodes would match their keywords anywhere.
+pub(super) fn version_of(topics: &[Topic]) -> Version {
+    if topics.iter().any(|topic| topic.matches_words) { Version::RESULT_QUERIES } else { Version::RELEASED }
 }
 
 fn keywords_schema() -> ArrayBuilder {
@@ -68,7 +91,7 @@ pub(crate) async fn get(api: web::Data<Api>) -> Result<HttpResponse, Problem> {
 #[utoipa::path(
     put, path = "/v1/topics", tag = "campaigns", operation_id = "putTopics",
     params(("If-Match" = Option<String>, Header, description = "The `ETag` of the topics that this change is based on.")),
-    request_body(content = TopicsBody, example = json!({"topics": [{"name": "Price", "keywords": ["price", "expensive"]}]})),
+    request_body(content = TopicsBody, example = json!({"topics": [{"name": "Price", "match": "words", "keywords": ["price", "expensive"]}]})),
     responses(
         (status = 200, description = "The saved topics.", body = TopicsBody,
             headers(("ETag" = String, description = "Identifies these topics."))),
@@ -81,6 +104,7 @@ pub(crate) async fn put(api: web::Data<Api>, request: HttpRequest, payload: web:
     // With JSON escapes, valid topics can exceed the limit of an ordinary body.
     let limits = body::BodyLimits { max_bytes: api.limits.bounds.batch_max_bytes, timeout: api.limits.bounds.body_timeout };
     let topics = topics::read(&body::read_json(&request, payload, limits).await?)?;
+    api.require_version(version_of(&topics)).await?;
     for _ in 0..ATTEMPTS_MAX {
         let (seen, stored) = load(&api).await?;
         if expected.as_ref().is_some_and(|revisions| !revisions.contains(&seen)) {
@@ -90,7 +114,7 @@ pub(crate) async fn put(api: web::Data<Api>, request: HttpRequest, payload: web:
             return Ok(respond(seen, topics));
         }
         // An empty list frees the note.
-        let value = (!topics.is_empty()).then(|| serde_json::json!(topics));
+        let value = (!topics.is_empty()).then(|| serde_json::json!(to_bodies(topics.clone())));
         match notes::write(api.users.as_ref(), NOTE, seen, value).await.map_err(|error| api.unavailable(error))? {
             NoteReply::Written(revision) => return Ok(respond(if topics.is_empty() { 0 } else { revision }, topics)),
             NoteReply::Full => return Err(Problem::new(Code::TooMany, FULL)),
@@ -102,10 +126,12 @@ pub(crate) async fn put(api: web::Data<Api>, request: HttpRequest, payload: web:
 
 /// Returns the revision of the topics, which is 0 while there are none, and the topics.
 pub(super) async fn load(api: &Api) -> Result<(u64, Vec<Topic>), ReadError> {
-    notes::read(api.read.as_ref(), NOTE).await
+    let (revision, bodies): (u64, Vec<TopicBody>) = notes::read(api.read.as_ref(), NOTE).await?;
+    let topic = |TopicBody { name, keywords, rule }| Topic { name, keywords, matches_words: rule == Some(KeywordRule::Words) };
+    Ok((revision, bodies.into_iter().map(topic).collect()))
 }
 
 fn respond(revision: u64, topics: Vec<Topic>) -> HttpResponse {
-    let topics = topics.into_iter().map(|Topic { name, keywords }| TopicBody { name, keywords }).collect();
+    let topics = to_bodies(topics);
     HttpResponse::Ok().insert_header((ETAG, entity_tag(revision))).insert_header((CACHE_CONTROL, "no-store")).json(TopicsBody { topics })
 }

@@ -19,7 +19,8 @@ use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::view::DeliveryView;
 use crate::ledger::outcomes::outcome::Outcome;
-use crate::ledger::reads::export::{CampaignExport, UserState};
+use crate::ledger::reads::export::{CampaignExport, UserExtras, UserState};
+use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
 use crate::ledger::responses::{Response, ResponseKey};
 use crate::protocol::api::cursor::Cursor;
@@ -59,6 +60,8 @@ pub struct UserExport<'a> {
     pub triggers: Vec<TriggerCount>,
     pub experiments: Vec<ExportedAssignment>,
     pub remembered: Vec<RememberedResult>,
+    pub imported: Vec<ImportedCompletion>,
+    pub event_properties: Vec<EventProperties>,
     /// Tokens issued before this time are rejected.
     pub signed_out_before: Option<u64>,
     /// The campaigns that list the user.
@@ -111,6 +114,20 @@ pub struct RememberedResult {
     pub at: Option<u64>,
     /// The remembered answers by question ID.
     pub answers: BTreeMap<String, Value>,
+}
+
+/// A campaign that the user is marked as having finished in another tool.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct ImportedCompletion {
+    pub campaign: String,
+    pub at: u64,
+}
+
+/// The recorded properties of an event that triggered a campaign, which are kept until no answer can arrive.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct EventProperties {
+    pub campaign: String,
+    pub properties: BTreeMap<String, Value>,
 }
 
 /// When an engagement of a group was shown.
@@ -169,9 +186,14 @@ pub async fn get(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: 
     let permit = api.limits.feeds.enter()?;
     let user = input::user(&request)?;
     let (state, sources) = export::scan(find(&api, &campaigns, &user)).await?;
+    let extras = match api.read.targeting(api.read.shard_of(&user), &TargetingQuery::Extras(user.clone())).await? {
+        TargetingReply::Extras(extras) => extras,
+        TargetingReply::Unsupported => UserExtras::default(),
+        _ => return Err(ReadError.into()),
+    };
     let unanswered = sources.records(|response| response.record.data.is_none());
     let lists = vec![array("responses", sources.responses()), array("unanswered", unanswered), array("outcomes", sources.outcomes())];
-    Ok(document(json::line(&UserExport::new(&api, &user, state)), lists, permit))
+    Ok(document(json::line(&UserExport::new(&api, &user, state, extras)), lists, permit))
 }
 
 /// List a user's responses
@@ -209,7 +231,7 @@ async fn find(api: &Api, campaigns: &Campaigns, user: &UserId) -> Result<(UserSt
 }
 
 impl<'a> UserExport<'a> {
-    fn new(api: &Api, user: &'a UserId, state: UserState) -> UserExport<'a> {
+    fn new(api: &Api, user: &'a UserId, state: UserState, extras: UserExtras) -> UserExport<'a> {
         let UserState {
             merged_into,
             merged_ids,
@@ -249,6 +271,12 @@ impl<'a> UserExport<'a> {
             triggers: triggers.into_iter().map(|(id, count)| TriggerCount { campaign: id.to_string(), count }).collect(),
             experiments: campaigns.iter().filter_map(assignment).collect(),
             remembered: campaigns.iter().filter_map(result).collect(),
+            imported: extras.imports.iter().map(|(id, at)| ImportedCompletion { campaign: id.to_string(), at: at.0 }).collect(),
+            event_properties: extras
+                .event_values
+                .iter()
+                .map(|(id, values)| EventProperties { campaign: id.to_string(), properties: values.to_json().into_iter().collect() })
+                .collect(),
             signed_out_before: signed_out_before.map(|seconds| seconds.saturating_mul(1_000)),
             listed_in,
             shown: shown

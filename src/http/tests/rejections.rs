@@ -76,6 +76,7 @@ async fn role_permissions_match_documentation() {
         "DELETE /v1/campaigns/{id}",
         "POST /v1/campaigns/{id}/launch",
         "POST /v1/campaigns/{id}/users",
+        "POST /v1/campaigns/{id}/finished",
         "POST /v1/campaigns/{id}/test",
         "POST /v1/users/{user}/picker",
         "GET /v1/users/{user}/picker",
@@ -114,9 +115,9 @@ async fn role_permissions_match_documentation() {
             &campaigns,
             &of_editors[..3],
             &history,
-            &of_editors[3..5],
+            &of_editors[3..6],
             &["POST /v1/campaigns/{id}/links"],
-            &of_editors[5..],
+            &of_editors[6..],
             &key
         ]
         .concat()

@@ -3,18 +3,18 @@
 //! | The campaign is | The scan frees |
 //! |---|---|
 //! | Ended | Event counts, listings, and records of deliveries that were never offered |
-//! | Archived or deleted | Also all other records, assignments and remembered results |
+//! | Archived or deleted | Also all other records, assignments, imports, event values and remembered results |
 //! | Removed | Also the moves of its responses, which could be deleted until then |
 //!
 //! The sweep skips cold users, who own most of this data. A separate, slower scan therefore visits all users after a
-//! campaign is withdrawn.
+//! campaign is withdrawn, and after the responses' retention changes.
 
 use serde::{Deserialize, Serialize};
 
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::capacity::Capacity;
-use crate::ledger::features::deliveries;
 use crate::ledger::features::participation::Participation;
+use crate::ledger::features::{deliveries, event_values};
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::{Effect, LedgerTime, Millis, UserId, Version};
 use crate::ledger::user::{Context, Settled, User};
@@ -97,6 +97,7 @@ fn has_leftovers(user: &User, campaigns: &Campaigns, version: Version) -> bool {
     counts.any(|progress| campaigns.is_gone(&progress.campaign, progress.campaign_number))
         || listings.any(|listing| campaigns.is_gone(&listing.id, listing.campaign_number))
         || user.participations.iter().any(|own| own.has_leftovers(campaigns))
+        || event_values::is_outdated(user, campaigns, version)
         || user.settled.iter().any(|record| is_leftover(&record, campaigns, version))
         || version.frees_campaign_records() && open.any(|number| campaigns.frees_user_state(number))
 }

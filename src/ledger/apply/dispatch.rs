@@ -1,14 +1,19 @@
 //! Routes each command to the rule that decides it.
 
 use crate::ledger::audit::AuditEntry;
+use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::capacity::Capacity;
-use crate::ledger::features::{deliveries, picker, requests, targeting, test_delivery, triggers};
+use crate::ledger::features::{deliveries, imports, picker, requests, targeting, test_delivery, triggers};
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::reply::{AckReply, AttachReply, ExceededLimit, ListReply, PublishReply, RequestReply, TrackReply};
-use crate::ledger::model::{Ack, Attach, By, Command, DeviceId, Effect, Engagement, EngagementId, Key, Reply, State, UserId};
+use crate::ledger::model::{
+    Ack, Attach, By, Command, DeviceId, Effect, Engagement, EngagementId, Key, LedgerTime, Reply, State, UserId, Version,
+};
 use crate::ledger::outcomes::outcome::{NoticeOutcome, OutcomeKind};
 use crate::ledger::outcomes::readers::Reader;
 use crate::ledger::targeting::Identity;
+use crate::ledger::targeting::recorded::RecordedValues;
+use crate::ledger::targeting::trigger::Track;
 use crate::ledger::user::{Context, OutcomeSubject, User};
 
 impl Ledger {
@@ -20,7 +25,7 @@ impl Ledger {
             Command::Dismiss { user, by, id, window } => self.ack(&user, &by, Ack::dismiss(Key { id, window }, None), effects),
             Command::DismissWithData { user, by, key, data } => self.ack(&user, &by, Ack::dismiss(key, Some(data)), effects),
             Command::Withdraw { user, id } => self.withdraw(&user, &id, effects),
-            Command::Reset { user, .. } if self.merging.contains(&user) => Reply::NotYet,
+            Command::Reset { user, .. } | Command::Import { user, .. } if self.merging.contains(&user) => Reply::NotYet,
             Command::Reset { user, id } => self.update_user(&user, effects, |user, context| user.reset(context, &id)),
             Command::Detach { user, device, connection, departure } => {
                 self.update_user(&user, effects, |user, context| user.detach(context, &device, connection, departure))
@@ -58,11 +63,11 @@ impl Ledger {
                 self.campaigns.drop(&id, number);
                 Reply::Done
             }
-            Command::SaveTeamSettings { settings, expected } => {
-                Reply::TeamSettings(self.campaigns.save_team_settings((*settings).clone(), expected.as_deref(), self.now))
-            }
+            Command::SaveTeamSettings { settings, expected } => Reply::TeamSettings(
+                self.change_team_settings(|campaigns, at| campaigns.save_team_settings((*settings).clone(), expected.as_deref(), at)),
+            ),
             Command::CopyTeamSettings(settings) => {
-                self.campaigns.copy_team_settings(settings);
+                self.change_team_settings(|campaigns, _| campaigns.copy_team_settings(settings));
                 Reply::Done
             }
             Command::ResponseStore { is_full } => {
@@ -97,23 +102,18 @@ impl Ledger {
             Command::Defer { user, device, connection, defer } => {
                 self.update_user(&user, effects, |user, context| user.defer(context, &device, connection, &defer))
             }
-            Command::SetAttributes { user, patch } => self.write_attributes(&user, effects, |user, context, capacity| {
+            Command::SetAttributes { user, patch } => self.write_offline_data(&user, effects, |user, context, capacity| {
                 Reply::Attributes(targeting::set_attributes(user, context, patch, capacity))
             }),
-            Command::Identify { user, identify } => self.write_attributes(&user, effects, |user, context, capacity| {
+            Command::Identify { user, identify } => self.write_offline_data(&user, effects, |user, context, capacity| {
                 // A merge in progress may bring newer values of the old ID.
                 let waits = identify.identity == Identity::Merged && user.waits_for_merge(context);
                 if waits { Reply::NotYet } else { Reply::Attributes(targeting::identify(user, context, &identify, capacity)) }
             }),
-            Command::Track { user, track } if track.is_visitor && self.rejects_merged_visitor(&user) => Reply::Track(TrackReply::SignedOut),
-            Command::Track { user, track } if track.is_visitor && !self.admits_visitor(&user, None) => Reply::Track(TrackReply::Full),
-            Command::Track { user, track } => {
-                let capacity = self.targeting_capacity();
-                self.with_any_user(&user, effects, |user, context| {
-                    // A merge in progress may bring the key of this event.
-                    let waits = user.waits_for_merge(context);
-                    if waits { Reply::NotYet } else { Reply::Track(triggers::track(user, context, &track, capacity)) }
-                })
+            Command::Track { user, track } => self.track(&user, &track, &RecordedValues::default(), effects),
+            Command::TrackWithValues { user, track, values } => self.track(&user, &track, &values, effects),
+            Command::Import { user, campaign, change } => {
+                self.write_offline_data(&user, effects, |user, context, _| Reply::Import(imports::change(user, context, &campaign, change)))
             }
             Command::Test { user, campaign } => {
                 Reply::Test(self.with_any_user(&user, effects, |user, context| test_delivery::start(user, context, &campaign, None)))
@@ -163,6 +163,31 @@ impl Ledger {
         }
     }
 
+    fn track(&mut self, id: &UserId, track: &Track, values: &RecordedValues, effects: &mut Vec<Effect>) -> Reply {
+        if track.is_visitor && self.rejects_merged_visitor(id) {
+            return Reply::Track(TrackReply::SignedOut);
+        }
+        if track.is_visitor && !self.admits_visitor(id, None) {
+            return Reply::Track(TrackReply::Full);
+        }
+        let capacity = self.targeting_capacity();
+        self.with_any_user(id, effects, |user, context| {
+            // A merge in progress may bring the key of this event.
+            let waits = user.waits_for_merge(context);
+            if waits { Reply::NotYet } else { Reply::Track(triggers::track(user, context, track, values, capacity)) }
+        })
+    }
+
+    /// Applies a change of the team's settings. A new retention period also applies to recorded event values.
+    fn change_team_settings<R>(&mut self, change: impl FnOnce(&mut Campaigns, LedgerTime) -> R) -> R {
+        let retention = self.campaigns.team.retention;
+        let result = change(&mut self.campaigns, self.now);
+        if self.campaigns.team.retention != retention && self.settings.version >= Version::EVENT_VALUES {
+            self.schedule_cleanup();
+        }
+        result
+    }
+
     fn withdraw(&mut self, id: &UserId, engagement: &EngagementId, effects: &mut Vec<Effect>) -> Reply {
         let is_merging = self.merging.contains(id);
         // A withdrawal must also end a copy that a merge has yet to transfer. The wait is limited, so that an
@@ -206,11 +231,11 @@ impl Ledger {
         self.users.hot(id).and_then(|user| user.merge_wait_until(&self.settings)) > Some(self.now)
     }
 
-    fn write_attributes(
+    fn write_offline_data(
         &mut self,
         id: &UserId,
         effects: &mut Vec<Effect>,
-        write: impl FnOnce(&mut User, &Context<'_>, Capacity) -> Reply,
+        write: impl FnOnce(&mut User, &mut Context<'_>, Capacity) -> Reply,
     ) -> Reply {
         let capacity = self.targeting_capacity();
         let reply = self.with_any_user(id, effects, |user, context| write(user, context, capacity));

@@ -55,7 +55,9 @@ impl Ledger {
             Command::Ack { by, ack: sent, .. } if by.issued_at > 0 => (by.issued_at, ack(Key { id: sent.id.clone(), window: sent.window })),
             Command::Dismiss { by, id, window, .. } if by.issued_at > 0 => (by.issued_at, ack(Key { id: id.clone(), window: *window })),
             Command::DismissWithData { by, key, .. } if by.issued_at > 0 => (by.issued_at, ack(key.clone())),
-            Command::Track { track, .. } if track.issued_at > 0 => (track.issued_at, Reply::Track(TrackReply::SignedOut)),
+            Command::Track { track, .. } | Command::TrackWithValues { track, .. } if track.issued_at > 0 => {
+                (track.issued_at, Reply::Track(TrackReply::SignedOut))
+            }
             _ => return None,
         };
         let is_revoked = self.is_revoked_by_erasure(command.user()?, issued_at, command.is_from_link());

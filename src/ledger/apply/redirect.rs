@@ -42,7 +42,9 @@ impl Ledger {
             Command::Ack { by, ack, .. } => (by, ack.key()),
             Command::Dismiss { by, id, window, .. } => (by, Key { id: id.clone(), window: *window }),
             Command::DismissWithData { by, key, .. } => (by, key.clone()),
-            _ if matches!(command, Command::Track { track, .. } if track.is_visitor) => return None,
+            _ if matches!(command, Command::Track { track, .. } | Command::TrackWithValues { track, .. } if track.is_visitor) => {
+                return None;
+            }
             _ => return Some(redirected),
         };
         // The token counts as issued just before the merge, so that exactly the user's later sign-outs revoke it.

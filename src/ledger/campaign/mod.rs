@@ -461,7 +461,7 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, moment: Mo
             Campaign {
                 revision,
                 content_revision: before.content_revision_after(&spec),
-                round: before.round + u32::from(spec.again),
+                round: before.round + u32::from(spec.again && !(before.spec().options.is_draft && moment.version.draft_keeps_round())),
                 // A changed `stop_after` may not have been reached yet, so the campaign reopens.
                 ended: before.ended.filter(|_| spec.stop_after == before.spec().stop_after),
                 is_filled: before.is_filled && spec.stop_after == before.spec().stop_after,

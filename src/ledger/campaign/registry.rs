@@ -53,6 +53,8 @@ pub(crate) struct Campaigns {
     pub experiments: BTreeMap<u64, Arc<Counters>>,
     /// The number of merged users who had two variants, by campaign number. Like the counters, it can be negative.
     pub crossed: BTreeMap<u64, i64>,
+    /// The number of imported completions, by campaign number. It can be negative too.
+    pub imported: BTreeMap<u64, i64>,
     /// The numbers of the campaigns that have not reached this shard although a later one has.
     pub skipped: BTreeSet<u64>,
     /// Derived: the campaigns that can still reach a user or count an event, in the order of their IDs. Each user's
@@ -314,6 +316,7 @@ impl Campaigns {
             self.layouts.remove(&removed.snapshot.campaign.number);
             self.has_withdrawn |= !removed.snapshot.campaign.is_deleted();
             self.experiments.remove(&removed.snapshot.campaign.number);
+            self.imported.remove(&removed.snapshot.campaign.number);
             self.crossed.remove(&removed.snapshot.campaign.number);
             Arc::make_mut(&mut self.ids).remove(&removed.snapshot.campaign.number);
             self.removed.push(Removal { campaign: removed.snapshot.campaign, may_have_answers });

@@ -65,7 +65,7 @@ impl Totals {
     }
 
     /// Returns the counter for deliveries in `state`.
-    fn counter_mut(&mut self, state: State) -> &mut i64 {
+    pub(crate) fn counter_mut(&mut self, state: State) -> &mut i64 {
         match state {
             State::Queued => &mut self.waiting,
             State::Offered | State::Shown | State::InProgress => &mut self.open,

@@ -119,7 +119,7 @@ pub(super) fn keep_opened(user: &mut User, context: &Context<'_>, index: usize) 
     let is_opened = delivery.is_seen() && (delivery.data().is_some() || !delivery.is_requested);
     if is_opened
         && context.keeps_ticks_of(delivery)
-        && !requests::is_requested_again(&user.settled, context, delivery)
+        && !requests::is_requested_again(user, context, delivery)
         && let Some(campaign) = context.tracked_campaign(delivery.content.campaign())
     {
         user.buffer.get_mut(index).origin = Origin::Ordinary;

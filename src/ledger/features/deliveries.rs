@@ -3,7 +3,7 @@
 //! They are ordinary deliveries that are created when a campaign reaches the user, updated in place when it is edited,
 //! and withdrawn when it is withdrawn.
 
-use super::{eligibility, experiments, follow_up, requests, triggers, unfinished};
+use super::{eligibility, experiments, follow_up, imports, requests, triggers, unfinished};
 use crate::ledger::campaign::registry::{Campaigns, Due, KNOWN_MAX, Listable};
 use crate::ledger::model::effect::PersonalValues;
 use crate::ledger::model::reply::ListReply;
@@ -129,10 +129,11 @@ pub(crate) fn join_campaigns(user: &mut User, context: &mut Context<'_>) {
         }
     }
     follow_up::schedule(user, context);
+    imports::schedule(user, context);
     user.evaluated_change = EvaluatedChange::complete(context.campaigns.changes());
 }
 
-/// Returns whether an open delivery, a record of this ID or the control group blocks the campaign.
+/// Returns whether an open delivery, a record of this ID, an import or the control group blocks the campaign.
 fn has_received(user: &User, campaigns: &Campaigns, at: LedgerTime, version: Version, id: &EngagementId) -> bool {
     user.buffer.of(id).next().is_some() || !may_receive(user, campaigns, at, version, id)
 }
@@ -142,14 +143,15 @@ pub(crate) fn may_receive(user: &User, campaigns: &Campaigns, at: LedgerTime, ve
     let is_blocked = user.spreads.iter().any(|spread| spread.is_of(id))
         || user.buffer.of(id).any(|delivery| !delivery.is_on_demand())
         || user.settled.of(id).any(|record| record.blocks_campaign(campaigns, at, version))
+        || imports::is_in_force(user, campaigns, id, at) && !mutant!(ImportIgnored)
         || !user.participations.is_empty()
             && campaigns.get(id).is_some_and(|campaign| experiments::is_in_control(&user.participations, campaign));
     !is_blocked
 }
 
-/// Removes the record of a delivery that expired before the user's turn. Returns whether that delivery had been
+/// Removes the record of a delivery that ended before the user's turn. Returns its state and whether it had been
 /// offered, or `None` if there is no such record.
-fn remove_premature_record(user: &mut User, context: &mut Context<'_>, due: &Due) -> Option<bool> {
+fn remove_premature_record(user: &mut User, context: &mut Context<'_>, due: &Due) -> Option<(State, bool)> {
     let (id, version) = (due.content.id(), context.settings.version);
     let is_early = |record: &Settled| {
         record.campaign_delivery.is_some_and(|past| due.content.campaign() == Some(past.campaign_number))
@@ -160,11 +162,11 @@ fn remove_premature_record(user: &mut User, context: &mut Context<'_>, due: &Due
     if early.data.is_some_and(|data| data.is_target_missing) {
         context.campaigns.count(&due.content, |totals| totals.add_missing(early.step, -1));
     }
-    early.campaign_delivery.map(|past| past.was_offered)
+    early.campaign_delivery.map(|past| (early.state, past.was_offered))
 }
 
-/// Ends a control user's wait for a campaign.
-fn hold_back(user: &mut User, context: &mut Context<'_>, content: &Content) {
+/// Ends the wait for a campaign, for a user who is in its control group or has finished it elsewhere.
+pub(super) fn hold_back(user: &mut User, context: &mut Context<'_>, content: &Content) {
     triggers::finish(user, content.campaign());
     let mut listed = user.profile.iter_mut().flat_map(|profile| &mut profile.listed);
     if let Some(listing) = listed.find(|listing| content.campaign() == Some(listing.campaign_number) && listing.is_waiting) {
@@ -201,24 +203,16 @@ pub(super) fn create_campaign_delivery(user: &mut User, context: &mut Context<'_
     let listing = user.profile.as_mut().and_then(|profile| {
         profile.listed.iter_mut().find(|listing| due.content.campaign() == Some(listing.campaign_number) && listing.is_waiting)
     });
-    match listing {
-        // The user has counted as waiting since being listed.
-        Some(listing) => {
-            listing.is_waiting = false;
-            context.campaigns.count(&due.content, |totals| {
-                totals.expired -= i64::from(ended_early.is_some());
-                totals.offered -= i64::from(ended_early == Some(true));
-            });
+    // A listed user has counted as waiting since being listed.
+    let was_waiting = listing.is_some_and(|listing| std::mem::take(&mut listing.is_waiting));
+    context.campaigns.count(&due.content, |totals| {
+        totals.waiting += i64::from(!was_waiting);
+        // Replace the earlier delivery in the totals, so that the user is counted once.
+        if let Some((state, was_offered)) = ended_early {
+            *totals.counter_mut(state) -= 1;
+            totals.offered -= i64::from(was_offered);
         }
-        None => context.campaigns.count(&due.content, |totals| match ended_early {
-            // Replace the expired delivery in the totals, so that the user is counted once.
-            Some(was_offered) => {
-                totals.moved(State::Expired, State::Queued);
-                totals.offered -= i64::from(was_offered);
-            }
-            None => totals.waiting += 1,
-        }),
-    }
+    });
 }
 
 /// Adds the user to a campaign's list.

@@ -118,6 +118,7 @@ pub(crate) fn leave_all(participations: &mut Participations, context: &mut Conte
 
 impl Participation {
     pub(crate) fn subtract(&self, context: &mut Context<'_>) {
+        context.campaigns.count_imports(self.campaign_number, -i64::from(self.import.is_some()));
         if let Some(assignment) = self.assignment {
             context.campaigns.count_assignment(self.campaign_number, assignment, -1, context.at);
         }

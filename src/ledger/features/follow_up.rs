@@ -8,7 +8,7 @@ use serde_json::json;
 use time::OffsetDateTime;
 
 use super::deletion::AnswerSource;
-use super::participation::{Participation, Participations};
+use super::participation::Participation;
 use super::selection::Subject;
 use super::{eligibility, experiments, requests, unfinished};
 use crate::ledger::campaign::experiment::Arm;
@@ -68,7 +68,7 @@ impl CampaignResult {
         })
     }
 
-    fn has_user_input(&self) -> bool {
+    pub(super) fn has_user_input(&self) -> bool {
         self.state.is_done() || self.had_answers()
     }
 
@@ -198,8 +198,8 @@ fn store_result(user: &mut User, context: &Context<'_>, record: &Settled, answer
 /// Returns whether the user has completed the campaign, in any round that the ledger remembers.
 pub(super) fn has_completed(user: &User, campaign: &Campaign) -> bool {
     let recorded = user.settled.of(campaign.id()).filter_map(|record| CampaignResult::of(&record, campaign));
-    let mut results = recorded.chain(user.participations.get(campaign.number).result);
-    campaign.keeps_user_state() && results.any(|result| result.state == State::Completed)
+    let Participation { result, import, .. } = user.participations.get(campaign.number);
+    campaign.keeps_user_state() && (import.is_some() || recorded.chain(result).any(|result| result.state == State::Completed))
 }
 
 /// Returns whether the record must leave an earlier completion as the user's result.
@@ -230,16 +230,24 @@ pub(super) fn schedule(user: &mut User, context: &Context<'_>) {
     }
 }
 
-/// Returns whether a condition tests an answer that was deleted. A negation would otherwise select the user.
-pub(super) fn lacks_tested_answer(participations: &Participations, condition: &Condition, campaigns: &Campaigns) -> bool {
-    condition.followed_ids().iter().any(|id| {
-        campaigns.get(id).is_some_and(|campaign| participations.get(campaign.number).has_deleted_answers())
-            && condition.rules(Some(id)).names().iter().any(|name| name.starts_with(ANSWER_PREFIX))
-    })
+/// Returns whether a condition tests an answer that was deleted, or given in another tool. A negation would otherwise
+/// select the user.
+pub(super) fn lacks_tested_answer(user: &User, condition: &Condition, subject: &Subject<'_>) -> bool {
+    let lacks_answers = |campaign: &Campaign| match user.participations.get(campaign.number) {
+        Participation { import: Some(_), .. } => with_latest_result(user, campaign, subject).has_deleted_answers(),
+        own => own.has_deleted_answers(),
+    };
+    let mut followed = condition.followed_ids().iter().filter_map(|id| subject.campaigns.get(id));
+    followed.any(|campaign| lacks_answers(campaign) && tests_answers(condition, campaign.id()))
 }
 
-/// Returns the fields that `$campaign` can test.
-pub(super) fn history_of(user: &User, campaign: &Campaign, subject: &Subject<'_>) -> Inputs {
+/// Returns whether an audience tests an answer to the campaign.
+pub(crate) fn tests_answers(condition: &Condition, id: &EngagementId) -> bool {
+    condition.rules(Some(id)).names().iter().any(|name| name.starts_with(ANSWER_PREFIX))
+}
+
+/// Returns the user's participation, with the result that follow-ups test.
+fn with_latest_result(user: &User, campaign: &Campaign, subject: &Subject<'_>) -> Participation {
     let mut own = user.participations.get(campaign.number);
     let records = user.settled.of(campaign.id()).filter(|record| !is_abandoned_repeat(user, campaign, record, subject.version));
     let is_ranked = subject.version.history_ignores_outranked_results();
@@ -252,6 +260,20 @@ pub(super) fn history_of(user: &User, campaign: &Campaign, subject: &Subject<'_>
     records
         .filter(|record| !(skips_superseded && record.is_superseded()))
         .for_each(|record| own.add_result(CampaignResult::of(&record, campaign)));
+    if let Some(import) = own.import {
+        let is_over = import.blocks_until(campaign, subject.at).is_none();
+        let outranks = |real: &CampaignResult| real.state == State::Completed || is_over && real.has_user_input() && real.at > import.at;
+        // Its answers are unknown, like deleted ones.
+        let imported =
+            CampaignResult { state: State::Completed, at: import.at, answers: Vec::new(), seen: None, is_deleted: true, source: None };
+        own.result = own.result.filter(outranks).or(Some(imported));
+    }
+    own
+}
+
+/// Returns the fields that `$campaign` can test.
+pub(super) fn history_of(user: &User, campaign: &Campaign, subject: &Subject<'_>) -> Inputs {
+    let own = with_latest_result(user, campaign, subject);
     let open = user.buffer.of(campaign.id()).map(|delivery| delivery.state).find(|state| *state > State::Queued);
     let result = own.result.filter(|result| result.has_user_input() || open.is_none());
     let winner = experiments::arm_after_winner(&user.participations, campaign).filter(|_| result.is_some() || open.is_some());

@@ -8,10 +8,11 @@
 //! | When does it repeat? | `rounds` |
 //! | Does the global cap hold it back? | `cap` |
 //! | What does a request or a survey link open, and for how long? | `requests`, `lapse` |
+//! | Who has finished a campaign in another tool? | `imports` |
 //! | How are visitors limited? | `visitors` |
 //! | Which items are ticked, and which stops of a tour had no target? | `checklists`, `missing_targets` |
 //! | Which variant does the user get, and what can a follow-up test? | `experiments`, `follow_up`, `participation` |
-//! | Which answers are stored, and which response counts? | `recording`, `unfinished` |
+//! | Which answers are stored, and which response counts? | `recording`, `event_values`, `unfinished` |
 //! | How are the answers of one response found and deleted? | `moves`, `deletion` |
 //! | How do attributes change, and when does an event trigger a campaign? | `targeting`, `writes`, `triggers` |
 //! | How is a campaign shown as a test? | `test_delivery`, `picker` |
@@ -23,6 +24,7 @@ pub(super) mod rounds;
 pub(super) mod cap;
 pub(super) mod requests;
 pub(super) mod lapse;
+pub(super) mod imports;
 pub(super) mod visitors;
 pub(super) mod checklists;
 pub(super) mod missing_targets;
@@ -30,6 +32,7 @@ pub(super) mod experiments;
 pub mod follow_up;
 pub(super) mod participation;
 pub(super) mod recording;
+pub(super) mod event_values;
 pub(super) mod unfinished;
 pub(super) mod moves;
 pub(super) mod deletion;

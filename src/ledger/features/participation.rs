@@ -1,9 +1,10 @@
-//! A user's assignments, remembered results and unfinished responses. They are stored apart from deliveries and
-//! records, and are kept until their campaign is deleted or archived.
+//! A user's assignments, remembered results, imports and unfinished responses. They are stored apart from deliveries
+//! and records, and are kept until their campaign is deleted or archived.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::follow_up::CampaignResult;
+use super::imports::Import;
 use super::moves::Move;
 use super::unfinished::Unfinished;
 use crate::ledger::campaign::assignment::Assignment;
@@ -23,22 +24,25 @@ pub(crate) struct Participation {
     pub unfinished: Option<Unfinished>,
     #[serde(default)]
     pub moves: Vec<Move>,
+    #[serde(default)]
+    pub import: Option<Import>,
 }
 impl_extensible!(
     Participation,
     released: 3,
     first: u64,
-    as_released: |own| own.unfinished.is_none() && own.moves.is_empty(),
-    until 4: |own| own.moves.is_empty()
+    as_released: |own| own.unfinished.is_none() && own.moves.is_empty() && own.import.is_none(),
+    until 4: |own| own.moves.is_empty() && own.import.is_none(),
+    until 5: |own| own.import.is_none()
 );
 
 impl Participation {
     pub fn new(campaign_number: u64) -> Participation {
-        Participation { campaign_number, assignment: None, result: None, unfinished: None, moves: Vec::new() }
+        Participation { campaign_number, assignment: None, result: None, unfinished: None, moves: Vec::new(), import: None }
     }
 
     pub fn is_empty(&self) -> bool {
-        self.assignment.is_none() && self.result.is_none() && self.unfinished.is_none() && self.moves.is_empty()
+        self.assignment.is_none() && self.result.is_none() && self.unfinished.is_none() && self.moves.is_empty() && self.import.is_none()
     }
 }
 

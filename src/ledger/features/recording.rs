@@ -1,9 +1,11 @@
 //! Decides when a delivery creates, updates or removes its response.
 
-use crate::ledger::model::{Ack, EngagementId, Payload, State, WindowId};
+use super::event_values;
+use crate::ledger::model::{Ack, EngagementId, Payload, State, Version, WindowId};
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::responses::{Cause, Response, ResponseChange, ResponseKey, ResponseRecord};
 use crate::ledger::targeting::attributes::Attributes;
+use crate::ledger::targeting::recorded::EVENT_PREFIX;
 use crate::ledger::targeting::tags::Tags;
 use crate::ledger::user::{Context, Delivery, Ending, Settled, User};
 
@@ -75,16 +77,19 @@ fn with_key_and_attributes(
     record: ResponseRecord,
 ) -> Option<Response> {
     let campaign = context.campaigns.get(id)?;
-    let record = ResponseRecord { attributes: response_attributes(user, &campaign.spec().options.record), ..record };
+    let value = |name: &str| match name.strip_prefix(EVENT_PREFIX).filter(|_| context.settings.version >= Version::EVENT_VALUES) {
+        Some(property) => event_values::of(user, id, window)?.get(property),
+        None => user.targeting()?.attributes.get(name),
+    };
+    let recorded = campaign.spec().options.record.iter().filter_map(|name| Some((name.clone(), value(name)?.to_json())));
+    let record = ResponseRecord { attributes: with_tags(user, recorded.collect()), ..record };
     let key = ResponseKey { campaign: campaign.number, user: context.user.clone(), window };
     Some(Response { key, record })
 }
 
-/// Returns the token tags and the stored attributes with these names, as a JSON object. Tags take precedence.
-fn response_attributes(user: &User, names: &[String]) -> Option<Payload> {
+/// Adds the token tags to the recorded values. Tags take precedence.
+fn with_tags(user: &User, mut object: serde_json::Map<String, serde_json::Value>) -> Option<Payload> {
     let tags = user.profile.as_ref()?.tags.as_ref();
-    let stored = |name: &String| Some((name.clone(), user.targeting()?.attributes.get(name)?.to_json()));
-    let mut object: serde_json::Map<_, _> = names.iter().filter_map(stored).collect();
     if object.is_empty() {
         return tags.map(Tags::to_json);
     }

@@ -9,7 +9,7 @@
 use std::sync::Arc;
 
 use super::selection::Criteria;
-use super::{deliveries, eligibility, follow_up, lapse, triggers};
+use super::{deliveries, eligibility, event_values, follow_up, imports, lapse, triggers};
 use crate::ledger::campaign::options::OnRequest;
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::campaign::{Campaign, CampaignState};
@@ -35,7 +35,7 @@ impl Campaigns {
 }
 
 impl Campaign {
-    pub(super) fn repeats_on_request(&self) -> bool {
+    pub(crate) fn repeats_on_request(&self) -> bool {
         self.spec().options.on_request == Some(OnRequest::Repeat)
     }
 }
@@ -68,11 +68,7 @@ pub(crate) fn request(user: &mut User, context: &mut Context<'_>, device: &Devic
         return if is_completed { RequestReply::Completed } else { RequestReply::Unavailable };
     }
     // An edit may have ended `repeat` while a repeated delivery was open.
-    if requests_lapse
-        && !campaign.repeats_on_request()
-        && is_in_force(&user.settled, context, id, State::Completed)
-        && !mutant!(RequestIgnoresCompletion)
-    {
+    if requests_lapse && !campaign.repeats_on_request() && is_completed(user, context, id) && !mutant!(RequestIgnoresCompletion) {
         return RequestReply::Completed;
     }
     if requests_lapse && !has_slot_for_request(&user.buffer, &device, id) {
@@ -133,18 +129,24 @@ fn is_in_force(settled: &SettledRecords, context: &Context<'_>, id: &EngagementI
     records_in_force(settled, context, id).any(|record| record.state == state)
 }
 
+/// Returns whether a real or imported completion keeps the campaign from the user.
+fn is_completed(user: &User, context: &Context<'_>, id: &EngagementId) -> bool {
+    is_in_force(&user.settled, context, id, State::Completed) || imports::is_in_force(user, context.campaigns, id, context.at)
+}
+
 /// Returns whether the user has requested the delivery after a completion in this round.
-pub(crate) fn is_requested_again(settled: &SettledRecords, context: &Context<'_>, delivery: &Delivery) -> bool {
-    delivery.is_on_demand() && is_in_force(settled, context, &delivery.id(), State::Completed)
+pub(crate) fn is_requested_again(user: &User, context: &Context<'_>, delivery: &Delivery) -> bool {
+    delivery.is_on_demand() && is_completed(user, context, &delivery.id())
 }
 
 /// Assigns the user and creates a delivery, unless an earlier delivery or a limit prevents it.
 fn begin_requested(user: &mut User, context: &mut Context<'_>, campaign: &Campaign) -> Result<(), RequestReply> {
     let id = campaign.id();
-    if is_in_force(&user.settled, context, id, State::Completed) && !campaign.repeats_on_request() && !mutant!(RequestIgnoresCompletion) {
+    if is_completed(user, context, id) && !campaign.repeats_on_request() && !mutant!(RequestIgnoresCompletion) {
         return Err(RequestReply::Completed);
     }
-    let is_withdrawn = records_in_force(&user.settled, context, id).any(|record| record.reason == Some(Reason::Publisher));
+    let is_withdrawn = records_in_force(&user.settled, context, id)
+        .any(|record| record.reason == Some(Reason::Publisher) && !record.is_withdrawn_by_import());
     let has_direct_publish = records_in_force(&user.settled, context, id).any(|record| !record.is_of_campaign)
         || user.buffer.of(id).next().is_some()
         || user.spreads.iter().any(|spread| spread.is_of(id));
@@ -156,6 +158,7 @@ fn begin_requested(user: &mut User, context: &mut Context<'_>, campaign: &Campai
         return Err(reply_without_capacity(user, context));
     }
     deliveries::create_campaign_delivery(user, context, id);
+    event_values::assign_to_request(user, context, id);
     // Another campaign may require or exclude the variant that was just assigned.
     follow_up::reevaluate(user, context.campaigns, id);
     let Some(index) = user.buffer.position(|delivery| delivery.is_of(id)) else { return Ok(()) };
@@ -193,7 +196,7 @@ pub(crate) fn rank_against_earlier(user: &mut User, context: &Context<'_>, recor
     };
     let is_outranked = match record.state {
         State::Completed | State::Withdrawn => false,
-        State::Dismissed => is_in_force(&user.settled, context, &record.id, State::Completed),
+        State::Dismissed => is_completed(user, context, &record.id),
         _ => is_in_force(&user.settled, context, &record.id, State::Dismissed) || follow_up::has_completed(user, campaign),
     };
     if is_outranked {

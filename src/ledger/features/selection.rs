@@ -19,6 +19,7 @@ use crate::ledger::campaign::{Audience, Campaign, CampaignState};
 use crate::ledger::model::{Attach, Content, EngagementId, LedgerTime, UserId, Version};
 use crate::ledger::targeting::attributes::Attributes;
 use crate::ledger::targeting::condition::{Comparison, Condition, Inputs};
+use crate::ledger::targeting::recorded::RecordedProperties;
 use crate::ledger::targeting::tags::Tags;
 use crate::ledger::targeting::trigger::{Track, Trigger};
 use crate::ledger::user::User;
@@ -165,7 +166,7 @@ impl<'a> Subject<'a> {
     }
 
     pub(crate) fn lacks_tested_answer(&self, condition: &Condition) -> bool {
-        self.user.is_some_and(|user| follow_up::lacks_tested_answer(&user.participations, condition, self.campaigns))
+        self.user.is_some_and(|user| follow_up::lacks_tested_answer(user, condition, self))
     }
 
     /// Each campaign ID gives every user a fixed position, so raising the share keeps all selected users.
@@ -212,13 +213,22 @@ impl<'a> Subject<'a> {
     }
 }
 
+impl Campaign {
+    pub(crate) fn recorded_properties(&self) -> Option<RecordedProperties> {
+        RecordedProperties::new(self.trigger()?.fingerprint(), &self.spec().options.record)
+    }
+}
+
 impl Campaigns {
-    /// Returns the triggers of the campaigns that are running, or can start or resume without an edit, and the
-    /// goals for which users can still convert.
+    /// Returns the campaigns that are running, or can start or resume without an edit.
+    pub fn live(&self, at: LedgerTime) -> impl Iterator<Item = &Arc<Campaign>> {
+        self.active().filter(move |campaign| !matches!(campaign.state(at), CampaignState::Draft | CampaignState::Ended))
+    }
+
+    /// Returns the triggers of the live campaigns, and the goals for which users can still convert.
     pub fn triggers(&self, at: LedgerTime, version: Version) -> impl Iterator<Item = Cow<'_, Trigger>> {
-        let is_live = move |campaign: &&Arc<Campaign>| !matches!(campaign.state(at), CampaignState::Draft | CampaignState::Ended);
         let goals = self.active().filter_map(move |campaign| campaign.active_goal(at, version)).map(Goal::to_trigger).map(Cow::Owned);
-        self.active().filter(is_live).filter_map(|campaign| campaign.trigger()).map(Cow::Borrowed).chain(goals)
+        self.live(at).filter_map(|campaign| campaign.trigger()).map(Cow::Borrowed).chain(goals)
     }
 
     /// Returns the running campaigns whose trigger the event matches, or `None` if the event was not tested against one

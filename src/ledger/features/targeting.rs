@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::cap::Showings;
+use super::event_values::EventValues;
 use super::picker::PickerView;
 use super::test_delivery::TEST_LIFETIME;
 use super::triggers::{CountedEvents, Progress};
@@ -41,6 +42,8 @@ pub(crate) struct Targeting {
     /// When a visitor was last active. `None` for any other user. [`Targeting::is_empty`] ignores it.
     #[serde(default)]
     pub visited_at: Option<LedgerTime>,
+    #[serde(default)]
+    pub event_values: Vec<EventValues>,
 }
 impl_extensible!(
     Targeting,
@@ -48,7 +51,8 @@ impl_extensible!(
     first: u64,
     as_released: |_| false,
     until 5: |targeting| targeting.version() == Version::TARGETING,
-    until 8: |targeting| targeting.showings.is_none() && targeting.visited_at.is_none()
+    until 8: |targeting| targeting.showings.is_none() && targeting.visited_at.is_none() && targeting.event_values.is_empty(),
+    until 10: |targeting| targeting.event_values.is_empty()
 );
 
 impl Targeting {
@@ -58,7 +62,9 @@ impl Targeting {
 
     /// Returns the lowest rule version that can decode this state.
     pub fn version(&self) -> Version {
-        if self.visited_at.is_some() {
+        if !self.event_values.is_empty() || self.progress.iter().any(|progress| progress.values.is_some()) {
+            Version::EVENT_VALUES
+        } else if self.visited_at.is_some() {
             Version::REQUESTS
         } else if self.showings.is_some() {
             Version::CAP
@@ -80,13 +86,14 @@ impl Targeting {
     }
 
     pub fn is_empty(&self) -> bool {
-        let has_lists = !self.progress.is_empty() || !self.counted.is_empty() || !self.tests.is_empty();
+        let has_lists = !self.progress.is_empty() || !self.counted.is_empty() || !self.tests.is_empty() || !self.event_values.is_empty();
         self.attributes_due().is_none() && !has_lists && self.showings.is_none()
     }
 
     /// Returns the approximate memory use.
     pub fn bytes(&self) -> u64 {
-        let lists = size_of_val(&*self.progress) + self.tests.len() * TEST_RECORD_BYTES + self.counted.bytes();
+        let triggers: usize = self.progress.iter().map(Progress::bytes).chain(self.event_values.iter().map(EventValues::bytes)).sum();
+        let lists = triggers + self.tests.len() * TEST_RECORD_BYTES + self.counted.bytes();
         let picked = self.picker.as_ref().and_then(|picker| picker.data.as_ref()).map_or(0, |data| data.0.len());
         let shown = self.showings.as_ref().map_or(0, |showings| SHOWINGS_BYTES + size_of_val(&*showings.times));
         (TARGETING_BYTES + lists + shown + picked + self.attributes.bytes() + self.write_times.bytes()) as u64
@@ -106,7 +113,11 @@ impl Targeting {
     /// Returns the next time at which an entry expires or a trigger's timer fires.
     pub fn next_due(&self) -> Option<LedgerTime> {
         let tests = self.tests.first().map(|record| record.times.settled_at.plus(TEST_LIFETIME));
-        let progress = self.progress.iter().map(|progress| progress.due(self.retention()));
+        let progress = self
+            .progress
+            .iter()
+            .map(|progress| progress.due(self.retention()))
+            .chain(self.event_values.iter().filter_map(EventValues::due));
         let showings = self.showings.as_ref().map(|showings| showings.expires_at);
         let visitor = self.visited_at.map(|at| at.plus(VISITOR_RETENTION));
         progress.chain(self.attributes_due()).chain(visitor).chain(showings).chain(tests).chain(self.counted.next_due()).min()
@@ -124,6 +135,7 @@ impl Targeting {
         }
         self.updated_at = updated_at;
         self.counted.absorb(other.counted);
+        self.event_values.extend(other.event_values);
         if let Some(showings) = other.showings {
             self.showings.get_or_insert_default().absorb(*showings);
         }

@@ -12,19 +12,23 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{deliveries, eligibility, experiments, targeting, visitors};
+use super::{deliveries, eligibility, event_values, experiments, targeting, visitors};
 use crate::ledger::campaign::Campaign;
 use crate::ledger::capacity::Capacity;
 use crate::ledger::model::reply::TrackReply;
 use crate::ledger::model::{EngagementId, LedgerTime, Millis, State, Version, impl_extensible};
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::targeting::Identity;
+use crate::ledger::targeting::attributes::Attributes;
+use crate::ledger::targeting::recorded::RecordedValues;
 use crate::ledger::targeting::trigger::{Track, Trigger};
 use crate::ledger::user::{Context, Delivery, Ending, User};
 
 /// How long, and for how many of a user's newest matching events, a repeated ID is recognized.
 const DEDUPLICATION: Millis = Millis(24 * 3_600_000);
 const COUNTED_MAX: usize = 1_024;
+/// The size of a [`Progress`]. It is a constant because replicas of different releases must count the same bytes.
+const PROGRESS_BYTES: usize = 80;
 
 /// A user's progress towards one campaign's trigger.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,8 +42,11 @@ pub(crate) struct Progress {
     pub count: u32,
     last_event_at: LedgerTime,
     pub stage: Stage,
+    /// The recorded properties of the event that fired the trigger, while it is delayed or ready.
+    #[serde(default)]
+    pub values: Option<Attributes>,
 }
-impl_extensible!(Progress);
+impl_extensible!(Progress, released: 0, first: u64, as_released: |_| false, until 6: |progress| progress.values.is_none());
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Stage {
@@ -62,6 +69,15 @@ impl Progress {
         self.is_of(campaign) && !is_short && matches!(self.stage, Stage::Ready { .. } | Stage::Delivered { .. })
     }
 
+    pub fn bytes(&self) -> usize {
+        PROGRESS_BYTES + self.values.as_ref().map_or(0, Attributes::bytes)
+    }
+
+    fn resume_counting(&mut self) {
+        self.stage = Stage::Counting;
+        self.values = None;
+    }
+
     /// Returns when the current stage ends.
     pub fn due(&self, retention: Millis) -> LedgerTime {
         match self.stage {
@@ -72,12 +88,13 @@ impl Progress {
     }
 
     /// Counts an event that arrives at `at`. The user must not have an open delivery for which the trigger has fired.
-    fn count_event(&mut self, trigger: &Trigger, occurred_at: LedgerTime, at: LedgerTime) {
+    fn count_event(&mut self, trigger: &Trigger, values: Option<&Attributes>, occurred_at: LedgerTime, at: LedgerTime) {
         (self.count, self.last_event_at) = (self.count.saturating_add(1), at);
         let is_recent = at.since(occurred_at) <= trigger.expires;
         if is_recent && self.count >= trigger.count && matches!(self.stage, Stage::Counting | Stage::Delivered { .. }) {
             let ready_at = occurred_at.plus(trigger.delay);
             self.stage = Stage::Delayed { ready_at, until: ready_at.plus(trigger.expires) };
+            self.values = values.filter(|values| !values.is_empty()).cloned();
         }
     }
 
@@ -86,7 +103,10 @@ impl Progress {
         if other.trigger == self.trigger {
             self.count = self.count.saturating_add(other.count);
             self.last_event_at = self.last_event_at.max(other.last_event_at);
-            self.stage = if self.stage == Stage::Counting { other.stage } else { self.stage };
+            if self.stage == Stage::Counting {
+                self.stage = other.stage;
+                self.values = other.values;
+            }
         } else if other.last_event_at > self.last_event_at {
             *self = other;
         }
@@ -131,7 +151,7 @@ impl CountedEvents {
 }
 
 /// Counts an event, once, for each running campaign whose trigger it matches and that the user can still receive.
-pub(crate) fn track(user: &mut User, context: &mut Context<'_>, track: &Track, capacity: Capacity) -> TrackReply {
+pub(crate) fn track(user: &mut User, context: &mut Context<'_>, track: &Track, values: &RecordedValues, capacity: Capacity) -> TrackReply {
     if track.issued_at > 0 && user.is_signed_out(track.issued_at) {
         return TrackReply::SignedOut;
     }
@@ -153,6 +173,10 @@ pub(crate) fn track(user: &mut User, context: &mut Context<'_>, track: &Track, c
         return TrackReply::Full;
     }
     let version = context.settings.version;
+    let mut recorded = campaigns.iter().filter_map(|campaign| campaign.recorded_properties());
+    if version >= Version::EVENT_VALUES && recorded.any(|recorded| values.get(&recorded).is_none()) {
+        return TrackReply::Stale;
+    }
     campaigns.retain(|campaign| {
         deliveries::may_receive(user, context.campaigns, context.at, version, campaign.id())
             || eligibility::waits_for_trigger(user, context, campaign)
@@ -171,12 +195,14 @@ pub(crate) fn track(user: &mut User, context: &mut Context<'_>, track: &Track, c
             count: 0,
             last_event_at: context.at,
             stage: Stage::Counting,
+            values: None,
         });
         // An edit may have raised the count after the trigger fired.
         if progress.count < trigger.count && version.requires_eligibility_until_shown() {
-            progress.stage = Stage::Counting;
+            progress.resume_counting();
         }
-        progress.count_event(trigger, track.occurred_at.map_or(context.at, |at| at.min(context.at)), context.at);
+        let values = campaign.recorded_properties().and_then(|recorded| values.get(&recorded));
+        progress.count_event(trigger, values, track.occurred_at.map_or(context.at, |at| at.min(context.at)), context.at);
         targeting.progress.push(progress);
     }
     pass_time(user, context);
@@ -205,7 +231,7 @@ pub(crate) fn pass_time(user: &mut User, context: &mut Context<'_>) {
                 let progress = &mut list[index];
                 // After an edit of the trigger, the delivery waits for the new one.
                 let is_current = context.campaigns.get(&progress.campaign).is_some_and(|campaign| progress.has_fired(campaign, version));
-                progress.stage = Stage::Counting;
+                progress.resume_counting();
                 if is_current || !version.requires_eligibility_until_shown() {
                     expire_unseen(user, context, number);
                 }
@@ -226,11 +252,14 @@ fn expire_unseen(user: &mut User, context: &mut Context<'_>, campaign: u64) {
 
 /// Records that a campaign has a delivery, so that one trigger never creates a second.
 pub(crate) fn mark_delivered(user: &mut User, campaign: Option<u64>) {
-    let list = user.targeting_mut().into_iter().flat_map(|targeting| &mut targeting.progress);
-    for progress in list.filter(|progress| Some(progress.campaign_number) == campaign) {
-        if let Stage::Ready { until } = progress.stage {
-            progress.stage = Stage::Delivered { until };
-        }
+    let progress = user.targeting_mut().and_then(|own| own.progress.iter_mut().find(|own| Some(own.campaign_number) == campaign));
+    if let Some(progress) = progress
+        && let Stage::Ready { until } = progress.stage
+    {
+        progress.stage = Stage::Delivered { until };
+        let id = progress.campaign.clone();
+        let values = progress.values.take();
+        event_values::assign(user, &id, values);
     }
 }
 

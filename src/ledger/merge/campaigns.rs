@@ -1,4 +1,4 @@
-//! Moves a user's assignments, results and unfinished responses in a merge.
+//! Moves a user's assignments, results, imports and unfinished responses in a merge.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use super::MergeItem;
 use crate::ledger::campaign::assignment::{Assignment, CurrentDelivery};
 use crate::ledger::features::participation::{Participation, Participations};
 use crate::ledger::features::unfinished::{self, Unfinished};
-use crate::ledger::features::{experiments, moves, recording};
+use crate::ledger::features::{experiments, imports, moves, recording};
 use crate::ledger::model::{LedgerTime, State, UserId, WindowId};
 use crate::ledger::responses::import::Collector;
 use crate::ledger::responses::{Cause, Response, ResponseChange, ResponseKey};
@@ -35,6 +35,8 @@ pub(super) fn moved_participations(user: &User, context: &Context<'_>) -> Vec<Me
 /// Takes over a participation of a merged ID, whose delivery had this window.
 pub(super) fn receive_participation(user: &mut User, context: &mut Context<'_>, mut other: Participation, window: Option<WindowId>) {
     let number = other.campaign_number;
+    let import = user.participations.get(number).import.max(other.import.filter(|_| !mutant!(MergeDropsImport)));
+    imports::store(user, context, number, import);
     let survivor = current_delivery(user, context, number);
     let both = other
         .assignment

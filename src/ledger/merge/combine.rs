@@ -16,7 +16,7 @@
 //! request cannot repeat.
 
 use super::{discarded_by_merge, spread};
-use crate::ledger::features::{requests, unfinished};
+use crate::ledger::features::{imports, requests, unfinished};
 use crate::ledger::model::{DeviceId, EngagementId, LedgerTime, Scope, State, WindowId};
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::state::buffer::ReplayBuffer;
@@ -236,7 +236,10 @@ fn keep_record(user: &mut User, context: &mut Context<'_>, mut record: Settled) 
 
 /// Keeps a delivery that continues beside a record from being offered unasked.
 pub(super) fn restrict_to_requests(user: &mut User, context: &Context<'_>) {
-    let is_settled = |own: &Delivery| requests::records_in_force(&user.settled, context, &own.id()).next().is_some();
+    let is_settled = |own: &Delivery| {
+        requests::records_in_force(&user.settled, context, &own.id()).next().is_some()
+            || imports::is_in_force(user, context.campaigns, &own.id(), context.at)
+    };
     let is_restricted = |own: &Delivery| own.is_of_campaign() && !own.is_on_demand() && is_settled(own);
     let restricted: Vec<usize> = (0..user.buffer.len()).filter(|index| is_restricted(user.buffer.get(*index))).collect();
     for index in restricted.into_iter().filter(|_| context.settings.version.requests_lapse()) {

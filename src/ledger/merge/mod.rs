@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 use super::features::participation::Participation;
 use super::features::targeting::Targeting;
 use super::features::unfinished::{self, Unfinished};
-use super::features::{deliveries, lapse, triggers};
+use super::features::{deliveries, imports, lapse, triggers};
 use super::model::effect::CloseReason;
 use super::model::reply::MergeReply;
 use super::model::time::NEVER;
@@ -110,6 +110,8 @@ impl Part {
     #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     pub fn version(&self) -> Version {
         let version_of = |item: &MergeItem| match item {
+            MergeItem::Participation { participation, .. } if participation.import.is_some() => Version::IMPORTS,
+            MergeItem::Settled(record) if record.is_withdrawn_by_import() => Version::IMPORTS,
             MergeItem::Participation { participation, .. } if participation.names_responses() => Version::EXACT_DELETIONS,
             MergeItem::Unfinished { .. } => Version::ONCE_PER_PERSON,
             MergeItem::Settled(record) if record.is_deleted() => Version::DELETIONS,
@@ -377,6 +379,7 @@ fn receive_part(user: &mut User, context: &mut Context<'_>, from: &UserId, part:
         return MergeReply::Taken(taken);
     }
     part.items.iter().for_each(|item| receive_item(user, context, from, item.clone(), responses));
+    imports::apply_after_merge(user, context);
     combine::restrict_to_requests(user, context);
     // The new items may change which campaigns the user should receive.
     user.evaluated_change.invalidate();

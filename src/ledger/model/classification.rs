@@ -1,6 +1,6 @@
 //! Classifies the commands: whom each concerns, who sent it, and which rule version it needs.
 
-use super::command::{Ack, Attach, By, Command, Defer, Key};
+use super::command::{Ack, Attach, By, Command, Defer, ImportChange, Key};
 use super::ids::UserId;
 use super::version::Version;
 use crate::ledger::campaign::Change;
@@ -56,6 +56,11 @@ fn from_device<'a>(user: &'a UserId, by: &By, version: Version) -> Class<'a> {
     Class { token, ..for_user(user, version.max(needs_if(by.issued_at > 0, Version::EXTENDED_COMMANDS))) }
 }
 
+fn for_event<'a>(user: &'a UserId, track: &Track, version: Version) -> Class<'a> {
+    let token = Some(SenderToken { issued_at: track.issued_at, is_link: false, is_visitor: track.is_visitor, is_from_hello: false });
+    Class { token, optional_from: Some(Version::TARGETING), ..for_user(user, version) }
+}
+
 fn needs_if(is_used: bool, version: Version) -> Version {
     if is_used { version } else { Version::RELEASED }
 }
@@ -86,11 +91,11 @@ impl Command {
             Command::SetAttributes { user, .. } | Command::Test { user, .. } => for_user(user, Version::TARGETING),
             // Analytics SDKs send their times unasked.
             Command::Identify { user, .. } => Class { optional_from: Some(Version::TARGETING), ..for_user(user, Version::TIMED_WRITES) },
-            Command::Track { user, track } => Class {
-                token: Some(SenderToken { issued_at: track.issued_at, is_link: false, is_visitor: track.is_visitor, is_from_hello: false }),
-                optional_from: Some(Version::TARGETING),
-                ..for_user(user, if track.fits_4_fields() { Version::TARGETING } else { Version::TIMED_WRITES })
-            },
+            Command::Track { user, track } => {
+                for_event(user, track, if track.fits_4_fields() { Version::TARGETING } else { Version::TIMED_WRITES })
+            }
+            Command::TrackWithValues { user, track, .. } => for_event(user, track, Version::EVENT_VALUES),
+            Command::Import { user, .. } => for_user(user, Version::IMPORTS),
             Command::TestVariant { user, .. } => for_user(user, Version::EXPERIMENTS),
             Command::StartPicker { user } | Command::WithdrawPicker { user } => for_user(user, Version::PICKER),
 
@@ -150,7 +155,7 @@ impl Command {
     /// Returns the lowest rule version that can decode this command.
     #[must_use]
     pub fn version(&self) -> Version {
-        if self.has_limited_access() { Version::REQUESTS } else { self.class().version }
+        self.class().version.max(needs_if(self.has_limited_access(), Version::REQUESTS))
     }
 
     /// Returns whether a ledger with this rule version must be upgraded before it applies the command.
@@ -189,6 +194,7 @@ impl Command {
     pub fn for_version(self, version: Version) -> Option<Command> {
         match self {
             _ if self.version() <= version => Some(self),
+            Command::TrackWithValues { user, track, .. } => Command::Track { user, track }.for_version(version),
             _ if self.has_limited_access() => None,
             Command::ChangeCampaign { id, change: Change::Edit(edit) } if edit.precondition == Precondition::None => {
                 Command::ChangeCampaign { id, change: edit.to_plain() }.for_version(version)
@@ -228,6 +234,7 @@ impl Command {
         let user = user.clone();
         // A link acts for the target, so the target's sign-out revokes it too.
         let posted = |by: &By| By { issued_at: if self.is_from_link() { by.issued_at } else { 0 }, ..By::posted(by.device.clone()) };
+        let identified = |track: Track| Track { issued_at: 0, is_anonymous: false, is_visitor: false, ..track };
         Some(match self.clone() {
             Command::Publish { engagement, .. } => Command::Publish { user, engagement },
             Command::Attach { attach, .. } => Command::Attach { user, attach },
@@ -239,9 +246,12 @@ impl Command {
             Command::List { campaign, .. } => Command::List { user, campaign },
             Command::SetAttributes { patch, .. } => Command::SetAttributes { user, patch },
             Command::Identify { identify, .. } => Command::Identify { user, identify: Identify { identity: Identity::Merged, ..identify } },
-            Command::Track { track, .. } => {
-                Command::Track { user, track: Track { issued_at: 0, is_anonymous: false, is_visitor: false, ..track } }
+            Command::Track { track, .. } => Command::Track { user, track: identified(track) },
+            Command::TrackWithValues { track, values, .. } => Command::TrackWithValues { user, track: identified(track), values },
+            Command::Import { campaign, change: ImportChange::Mark(Some(at)), .. } => {
+                Command::Import { user, campaign, change: ImportChange::MarkUnlessLater(at) }
             }
+            Command::Import { campaign, change, .. } => Command::Import { user, campaign, change },
             Command::Test { campaign, .. } => Command::Test { user, campaign },
             Command::TestVariant { campaign, variant, .. } => Command::TestVariant { user, campaign, variant },
             Command::StartPicker { .. } => Command::StartPicker { user },

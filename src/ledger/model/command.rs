@@ -9,7 +9,7 @@ use super::engagement::{Engagement, Payload};
 use super::extensible::impl_extensible;
 use super::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, NoteName, ReaderName, UserId, VariantId, WindowId};
 use super::limits::Settings;
-use super::time::Millis;
+use super::time::{LedgerTime, Millis};
 use super::version::Version;
 use crate::ledger::audit::AuditEntry;
 use crate::ledger::campaign::team::TeamSettings;
@@ -20,6 +20,7 @@ use crate::ledger::outcomes::outcome::NoticeOutcome;
 use crate::ledger::responses::deletion::{Deletion, Expiry};
 use crate::ledger::targeting::attributes::AttributePatch;
 use crate::ledger::targeting::device::DeviceContext;
+use crate::ledger::targeting::recorded::RecordedValues;
 use crate::ledger::targeting::tags::Tags;
 use crate::ledger::targeting::trigger::Track;
 
@@ -114,6 +115,20 @@ pub enum Command {
     /// Deletes responses of this shard's users. With `expiry`, it also clears the data of some expired outcomes. Returns
     /// [`super::reply::Reply::Deleted`] or `NotYet`.
     DeleteResponses { deletions: Vec<Deletion>, expiry: Option<Expiry> },
+    /// Stores or removes a completion from another tool. Returns [`super::reply::Reply::Import`] or `NotYet`.
+    Import { user: UserId, campaign: EngagementId, change: ImportChange },
+    /// A `Track` with the properties that campaigns record.
+    TrackWithValues { user: UserId, track: Track, values: RecordedValues },
+}
+
+/// A change of a user's imported completion.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ImportChange {
+    /// Without a time, that of an earlier import applies, or else that of the command.
+    Mark(Option<LedgerTime>),
+    Undo,
+    /// A `Mark` that has followed a merge. As in the merge, the later time counts.
+    MarkUnlessLater(LedgerTime),
 }
 
 impl Command {

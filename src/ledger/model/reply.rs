@@ -57,6 +57,19 @@ pub enum Reply {
     TeamSettings(Option<Arc<TeamSettings>>),
     Request(RequestReply),
     Deleted(DeletionReply),
+    Import(ImportReply),
+}
+
+/// The result of changing an imported completion.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ImportReply {
+    Changed,
+    /// The change was already made, or the user has seen the campaign here.
+    Unchanged,
+    /// There is no such campaign.
+    Unknown,
+    Ended,
+    Full,
 }
 
 /// The result of a user's request to open a campaign.

@@ -39,7 +39,7 @@ impl Version {
     pub const TENTH: Version = Version(10);
     /// Rule version 11: answers that finish no step survive a reconnect and a merge, and deletions are exact.
     pub(crate) const ELEVENTH: Version = Version(11);
-    /// Rule version 12: a full response store blocks a tour that records its stops.
+    /// Rule version 12: imported completions, a trigger's recorded properties, and tours that record their stops.
     pub(crate) const TWELFTH: Version = Version(12);
     /// The newest rule version that this build supports.
     pub const NEWEST: Version = Version::TWELFTH;
@@ -759,6 +759,20 @@ impl Version {
 impl Version {
     /// Log entries and forwarded calls that contain each payload once.
     pub(crate) const SHARED_PAYLOADS: Version = Version::TWELFTH;
+
+    /// Imported completions.
+    pub(crate) const IMPORTS: Version = Version::TWELFTH;
+
+    /// `$event.` in a campaign's `record` and in filters.
+    pub(crate) const EVENT_VALUES: Version = Version::TWELFTH;
+
+    /// Topics that match words, `$state` in filters, and names and addresses in exports.
+    pub(crate) const RESULT_QUERIES: Version = Version::TWELFTH;
+
+    /// `again` begins no round in a draft, whose imports would not last through the launch otherwise.
+    pub(crate) fn draft_keeps_round(self) -> bool {
+        self >= Version::TWELFTH
+    }
 
     /// A tour with `record_stops` collects responses as soon as it is saved, instead of from its first response.
     pub(crate) fn expects_recorded_stops(self) -> bool {

@@ -10,6 +10,7 @@ use super::views;
 use crate::ledger::campaign::registry::{Presence, StoredCampaign};
 use crate::ledger::campaign::{Audience, Campaign, CampaignEnd, CampaignState};
 use crate::ledger::capacity::Capacity;
+use crate::ledger::features::imports::Import;
 use crate::ledger::features::selection::{Criteria, Exclusion, Subject};
 use crate::ledger::features::triggers::Stage;
 use crate::ledger::features::{cap, deliveries, experiments};
@@ -67,6 +68,7 @@ pub struct Explanation {
 type Finding = (Cause, Cow<'static, str>);
 
 const TAGS_UNKNOWN: &str = "Token tags are checked only while the user is connected";
+const IMPORTED: &str = "an import marks the user as having finished it elsewhere";
 const NOT_CONNECTED: Finding = (Cause::Offline, Cow::Borrowed("the user is not connected"));
 const STORE_FULL: Finding = (Cause::Storage, Cow::Borrowed("the response store is full, so the campaign is not offered to more users"));
 const NO_ROOM_FOR_VISITORS: Finding =
@@ -92,7 +94,11 @@ impl Ledger {
         all.sort_by_key(|stored| Reverse(stored.snapshot.campaign.number));
         let explain = |stored: &StoredCampaign| {
             let (campaign, (cause, detail)) = (&stored.snapshot.campaign, inquiry.find(stored));
-            Explanation { id: campaign.id().clone(), name: campaign.spec().options.name.clone(), cause, detail: detail.into_owned() }
+            let detail = match inquiry.import(campaign).filter(|_| !detail.contains(IMPORTED)) {
+                Some(import) => format!("{detail}. In addition, {IMPORTED} {} ago", approximately(at.since(import.at))),
+                None => detail.into_owned(),
+            };
+            Explanation { id: campaign.id().clone(), name: campaign.spec().options.name.clone(), cause, detail }
         };
         all.into_iter().map(explain).collect()
     }
@@ -209,12 +215,22 @@ impl Inquiry<'_> {
         pending.filter_map(describe).collect()
     }
 
+    fn import(&self, campaign: &Campaign) -> Option<Import> {
+        self.user.participations.get(campaign.number).import
+    }
+
     fn settled(&self, campaign: &Campaign) -> Option<Finding> {
         let campaigns = &self.ledger.campaigns;
         let at = self.subject.at;
         let version = self.ledger.settings.version;
         if deliveries::may_receive(self.user, campaigns, at, version, campaign.id()) {
             return None;
+        }
+        if let Some(import) = self.import(campaign)
+            && let Some(until) = import.blocks_until(campaign, at)
+            && self.user.settled.of(campaign.id()).all(|record| record.state != State::Completed)
+        {
+            return Some(self.settled_at(IMPORTED, import.at, until, campaign.repeats_on_request()));
         }
         let Some(record) = self.user.settled.of(campaign.id()).max_by_key(|record| (!record.is_superseded(), record.times.settled_at))
         else {
@@ -227,12 +243,16 @@ impl Inquiry<'_> {
             _ => "it expired",
         };
         let opens_on_request = campaign.spec().options.on_request.is_some() && record.yields_to_request(campaigns);
-        let next = match campaigns.counts_until(&record, version) {
+        Some(self.settled_at(what, record.times.settled_at, campaigns.counts_until(&record, version), opens_on_request))
+    }
+
+    fn settled_at(&self, what: &str, at: LedgerTime, blocks_until: LedgerTime, opens_on_request: bool) -> Finding {
+        let next = match blocks_until {
             LedgerTime(u64::MAX) if opens_on_request => "it is not shown again, except on request".to_owned(),
             LedgerTime(u64::MAX) => "it is not shown again".to_owned(),
             until => format!("it can be shown again in {}", self.until(until)),
         };
-        Some((Cause::Settled, format!("{what} {} ago; {next}", approximately(at.since(record.times.settled_at))).into()))
+        (Cause::Settled, format!("{what} {} ago; {next}", approximately(self.subject.at.since(at))).into())
     }
 
     /// Describes the first requirement that the user does not meet.
@@ -264,7 +284,7 @@ impl Inquiry<'_> {
                 Some("the user is a visitor, and the campaign is only for signed-in users".to_owned())
             }
             Audience::Match(condition) if self.subject.lacks_tested_answer(condition) => {
-                Some("the audience tests an answer of a response that was deleted".to_owned())
+                Some("the audience tests an answer of a response that was deleted, or of an imported completion".to_owned())
             }
             Audience::Match(condition) => {
                 let detail = condition.mismatch(self.subject.inputs())?;

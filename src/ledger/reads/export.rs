@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::views;
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::features::participation::Participation;
+use crate::ledger::features::{event_values, imports};
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::ids::GroupName;
 use crate::ledger::model::view::{DeliveryView, DeviceView};
@@ -88,6 +89,26 @@ impl CampaignExport {
             answers: result.into_iter().flat_map(|result| result.answers).chain(ticks).collect(),
         };
         (assignment.is_some() || export.state.is_some() || !export.answers.is_empty()).then_some(export)
+    }
+}
+
+/// The part of a user's state that rule version 12 adds.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UserExtras {
+    /// The time of each imported completion.
+    pub imports: Vec<(EngagementId, LedgerTime)>,
+    /// The recorded properties that triggers and deliveries hold.
+    pub event_values: Vec<(EngagementId, Attributes)>,
+}
+
+impl UserExtras {
+    pub(super) fn of(user: &User, campaigns: &Campaigns) -> UserExtras {
+        let imports =
+            imports::all(&user.participations).filter_map(|(number, own)| Some((campaigns.by_number(number)?.id().clone(), own.at)));
+        let triggers = user.targeting().into_iter().flat_map(|targeting| &targeting.progress);
+        let of_triggers = triggers.filter_map(|own| Some((own.campaign.clone(), own.values.clone()?)));
+        let of_deliveries = event_values::all(user).iter().map(|own| (own.campaign.clone(), own.values.clone()));
+        UserExtras { imports: imports.collect(), event_values: of_triggers.chain(of_deliveries).collect() }
     }
 }
 

@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::sample::Population;
+use crate::ledger::features::imports;
 use crate::ledger::model::UserId;
-use crate::ledger::targeting::attributes::Scalar;
+use crate::ledger::targeting::attributes::{Scalar, Value};
 use crate::ledger::user::User;
 use crate::ledger::user::state::profile::Profile;
 
@@ -37,14 +38,26 @@ pub struct LookupPage {
     pub next: Option<UserId>,
 }
 
+/// A user's `name` and `email` attributes.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Contact {
+    pub(crate) name: Option<Value>,
+    pub(crate) email: Option<Value>,
+    /// The ID that has the attributes instead.
+    pub(crate) merged_into: Option<UserId>,
+}
+
 /// Returns the form in which addresses are compared.
 pub(crate) fn normalize_address(address: &str) -> String {
     address.trim().to_lowercase()
 }
 
 /// Anything can be added to a campaign's list, such as an address instead of an ID, so a listing proves nothing.
+/// Nor does an import.
 fn exists_outside_lists(user: &User) -> bool {
-    let Some(profile) = user.profile.as_deref().filter(|profile| !profile.listed.is_empty()) else { return !user.is_forgotten() };
+    let Some(profile) = user.profile.as_deref().filter(|profile| !profile.listed.is_empty()) else {
+        return !user.is_forgotten() && !imports::is_only_imported(user);
+    };
     let has_connected = !user.devices.is_empty()
         || user.buffer.iter().any(|delivery| delivery.is_seen())
         || user.settled.iter().any(|record| record.state.is_done());
@@ -63,6 +76,15 @@ impl Population {
             }
             LookupQuery::Emails { addresses, after } => self.find_addresses(addresses, after.as_ref(), SCANNED_MAX),
         }
+    }
+
+    /// Returns one entry for each ID.
+    pub(crate) fn contacts(&self, ids: &[UserId]) -> Vec<Contact> {
+        let contact = |user: &User| {
+            let attribute = |name| user.targeting()?.attributes.get(name).cloned();
+            Contact { name: attribute("name"), email: attribute(EMAIL_ATTRIBUTE), merged_into: user.merged_into().cloned() }
+        };
+        ids.iter().map(|id| self.users.get(id).map(|stored| contact(&stored.user(self.carry))).unwrap_or_default()).collect()
     }
 
     fn find_addresses(&self, addresses: &BTreeSet<String>, after: Option<&UserId>, scanned_max: usize) -> LookupPage {

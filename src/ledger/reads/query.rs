@@ -2,6 +2,7 @@
 //! shard's owner serves.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -9,8 +10,9 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::catalog::{CampaignCopy, DefinitionPage};
 use super::explain::Explanation;
+use super::export::UserExtras;
 use super::link::{LinkQuery, LinkState};
-use super::lookup::{LookupPage, LookupQuery};
+use super::lookup::{Contact, LookupPage, LookupQuery};
 use super::sample::{MemberPage, MemberQuery, Sample, SampleQuery};
 use crate::ledger::audit::AuditEntry;
 use crate::ledger::campaign::Campaign;
@@ -26,6 +28,7 @@ use crate::ledger::responses::ResponseKey;
 use crate::ledger::responses::deletion::Expiry;
 use crate::ledger::targeting::attributes::Attributes;
 use crate::ledger::targeting::condition::Comparison;
+use crate::ledger::targeting::recorded::RecordedProperties;
 use crate::ledger::targeting::trigger::Trigger;
 
 /// A read. Add new variants at the end.
@@ -76,6 +79,12 @@ pub enum TargetingQuery {
     },
     /// The highest cutoff that retention has ever applied.
     ExpiredBefore,
+    /// Like `Triggers`, with the properties that campaigns record.
+    TriggersWithProperties {
+        known: u64,
+    },
+    Extras(UserId),
+    Contacts(Vec<UserId>),
 }
 
 /// The result of a [`TargetingQuery`].
@@ -128,6 +137,16 @@ pub enum TargetingReply {
     MergeTargets(Vec<Vec<UserId>>),
     FormerKeys(Vec<ResponseKey>),
     ExpiredBefore(LedgerTime),
+    /// A reply to `Triggers`, whose digest also covers the properties.
+    TriggersWithProperties(Box<TargetingReply>, Vec<RecordedProperties>),
+    Extras(UserExtras),
+    Contacts(Vec<Contact>),
+    /// `Capacity`, from a shard with imported completions. Those are counted by campaign number.
+    CapacityWithImports {
+        capacity: Capacity,
+        blocks_visitors: bool,
+        imported: BTreeMap<u64, i64>,
+    },
 }
 
 impl TargetingQuery {
@@ -135,7 +154,10 @@ impl TargetingQuery {
     #[must_use]
     pub fn user(&self) -> Option<&UserId> {
         match self {
-            TargetingQuery::Attributes(user) | TargetingQuery::Explain(user) | TargetingQuery::Picker(user) => Some(user),
+            TargetingQuery::Attributes(user)
+            | TargetingQuery::Explain(user)
+            | TargetingQuery::Picker(user)
+            | TargetingQuery::Extras(user) => Some(user),
             TargetingQuery::Triggers { .. }
             | TargetingQuery::Audit { .. }
             | TargetingQuery::Capacity
@@ -155,6 +177,8 @@ impl TargetingQuery {
             | TargetingQuery::MergeTargets(_)
             | TargetingQuery::FormerKeys { .. }
             | TargetingQuery::History(_)
+            | TargetingQuery::TriggersWithProperties { .. }
+            | TargetingQuery::Contacts(_)
             | TargetingQuery::Sample(_) => None,
         }
     }
@@ -178,6 +202,8 @@ impl TargetingQuery {
             TargetingQuery::Members(_) => Version::AUDIENCE_USERS,
             TargetingQuery::ForVisitors | TargetingQuery::RuleVersion => Version::REQUESTS,
             TargetingQuery::Link(_) | TargetingQuery::Lookup(_) => Version::LOOKUPS,
+            TargetingQuery::TriggersWithProperties { .. } | TargetingQuery::Extras(_) => Version::EVENT_VALUES,
+            TargetingQuery::Contacts(_) => Version::RESULT_QUERIES,
             TargetingQuery::Expiry => Version::DELETIONS,
             TargetingQuery::MergeTargets(_) | TargetingQuery::FormerKeys { .. } | TargetingQuery::ExpiredBefore => Version::EXACT_DELETIONS,
             TargetingQuery::Triggers { .. } | TargetingQuery::Attributes(_) | TargetingQuery::Explain(_) | TargetingQuery::Audit { .. } => {
@@ -193,19 +219,19 @@ impl Ledger {
     pub fn query_targeting(&self, query: &TargetingQuery, at: LedgerTime) -> TargetingReply {
         let at = at.max(self.now);
         match query {
-            TargetingQuery::Triggers { known } => {
-                let comparison = Comparison::of(self.settings.version);
-                let fold = |digest: u64, trigger: Cow<'_, Trigger>| {
-                    xxh3_64_with_seed(&trigger.fingerprint().to_le_bytes(), digest ^ comparison as u64)
-                };
-                let triggers = || self.campaigns.triggers(at, self.settings.version).map(Cow::into_owned).collect();
-                match (self.campaigns.triggers(at, self.settings.version).fold(0, fold), comparison) {
-                    (digest, _) if digest == *known => TargetingReply::SameTriggers,
-                    (digest, Comparison::BySpelling) => TargetingReply::Triggers { digest, triggers: triggers() },
-                    (digest, Comparison::ByMeaning) => TargetingReply::TriggersByMeaning { digest, triggers: triggers() },
-                    (digest, Comparison::WithShortForms) => TargetingReply::TriggersWithShortForms { digest, triggers: triggers() },
+            TargetingQuery::Triggers { known } => self.triggers(*known, 0, at),
+            TargetingQuery::TriggersWithProperties { known } => {
+                let recorded = Vec::from_iter(self.campaigns.live(at).filter_map(|campaign| campaign.recorded_properties()));
+                let seed = recorded.iter().fold(0, |digest, own| xxh3_64_with_seed(&own.fingerprint().to_le_bytes(), digest));
+                match self.triggers(*known, seed, at) {
+                    TargetingReply::SameTriggers => TargetingReply::SameTriggers,
+                    triggers => TargetingReply::TriggersWithProperties(Box::new(triggers), recorded),
                 }
             }
+            TargetingQuery::Extras(user) => {
+                TargetingReply::Extras(self.known(user).map(|user| UserExtras::of(&user, &self.campaigns)).unwrap_or_default())
+            }
+            TargetingQuery::Contacts(ids) => TargetingReply::Contacts(self.population(at).contacts(ids)),
             TargetingQuery::Attributes(user) => {
                 let attributes = self.known(user).and_then(|user| Some(user.targeting()?.attributes.clone()));
                 TargetingReply::Attributes(attributes.unwrap_or_default())
@@ -220,6 +246,11 @@ impl Ledger {
             TargetingQuery::HeldByCap(campaign) => TargetingReply::HeldByCap(self.held_by_cap(campaign, at)),
             TargetingQuery::ForVisitors => TargetingReply::ForVisitors(self.campaigns_for_visitors(at)),
             TargetingQuery::RuleVersion => TargetingReply::RuleVersion(self.settings.version),
+            TargetingQuery::Capacity if !self.campaigns.imported.is_empty() => TargetingReply::CapacityWithImports {
+                capacity: self.capacity(),
+                blocks_visitors: self.blocks_visitors(),
+                imported: self.campaigns.imported.clone(),
+            },
             TargetingQuery::Capacity if self.settings.version.reports_visitor_limits() && self.blocks_visitors() => {
                 TargetingReply::CapacityWithoutVisitors(self.capacity())
             }
@@ -234,6 +265,20 @@ impl Ledger {
             TargetingQuery::Members(query) => TargetingReply::Members(self.population(at).members(query)),
             TargetingQuery::Sample(query) => TargetingReply::Sample(self.population(at).sample(query)),
             TargetingQuery::Audit { limit } => TargetingReply::Audit(self.audit.iter().rev().take(*limit).cloned().collect()),
+        }
+    }
+
+    /// Returns the triggers, unless their digest is `known`. The digest starts from `seed`.
+    fn triggers(&self, known: u64, seed: u64, at: LedgerTime) -> TargetingReply {
+        let comparison = Comparison::of(self.settings.version);
+        let fold =
+            |digest: u64, trigger: Cow<'_, Trigger>| xxh3_64_with_seed(&trigger.fingerprint().to_le_bytes(), digest ^ comparison as u64);
+        let triggers = || self.campaigns.triggers(at, self.settings.version).map(Cow::into_owned).collect();
+        match (self.campaigns.triggers(at, self.settings.version).fold(seed, fold), comparison) {
+            (digest, _) if digest == known => TargetingReply::SameTriggers,
+            (digest, Comparison::BySpelling) => TargetingReply::Triggers { digest, triggers: triggers() },
+            (digest, Comparison::ByMeaning) => TargetingReply::TriggersByMeaning { digest, triggers: triggers() },
+            (digest, Comparison::WithShortForms) => TargetingReply::TriggersWithShortForms { digest, triggers: triggers() },
         }
     }
 }

@@ -15,6 +15,8 @@ use crate::ledger::targeting::condition::{Condition, Inputs};
 
 /// The prefix of the names that refer to answers. All other names refer to attributes.
 pub const ANSWER_PREFIX: &str = "answer.";
+/// The name of a response's state.
+pub(crate) const STATE: &str = "$state";
 /// Limits on the results that a [`Matcher`] remembers, and on the size of the values for each.
 const CACHED_MAX: usize = 1_024;
 const CACHED_MAX_BYTES: usize = 64;
@@ -68,10 +70,12 @@ impl<'a> Matcher<'a> {
         let variant = variant.and_then(|variant| serde_json::value::to_raw_value(variant).ok());
         let topics = self.names.contains(&BY_TOPIC).then(|| self.map.topics_of(record)).filter(|topics| !topics.is_empty());
         let topics = topics.and_then(|topics| serde_json::value::to_raw_value(&topics).ok());
+        let state = self.names.contains(&STATE).then(|| serde_json::value::to_raw_value(&record.state).ok()).flatten();
         let field = |name: &str| match name.strip_prefix(ANSWER_PREFIX) {
             Some(question) => json::field(&answers, question),
             None if name == BY_VARIANT => variant.as_deref(),
             None if name == BY_TOPIC => topics.as_deref(),
+            None if name == STATE => state.as_deref(),
             None => json::field(&attributes, name),
         };
 

@@ -228,7 +228,7 @@ impl QuestionMap {
     }
 
     /// Returns the names of a response's topics. A custom view has no questions, so each of its strings is a comment.
-    pub(super) fn topics_of(&self, record: &ResponseRecord) -> Vec<&str> {
+    pub(crate) fn topics_of(&self, record: &ResponseRecord) -> Vec<&str> {
         let (Some(topics), Some(data)) = (&self.topics, &record.data) else { return Vec::new() };
         let origin = Origin::from(record);
         let is_comment = |name: &str| match self.questions_seen(&origin) {

@@ -140,6 +140,7 @@ impl View {
                 skipped_campaigns: self.campaigns.skipped.clone(),
                 crossed: self.campaigns.crossed.clone(),
                 team: Arc::clone(&self.campaigns.team),
+                imported: self.campaigns.imported.clone(),
             }));
         }
         let head = std::iter::once(head);
@@ -197,6 +198,8 @@ struct HeadExtension {
     crossed: BTreeMap<u64, i64>,
     #[serde(default)]
     team: Arc<TeamSettings>,
+    #[serde(default)]
+    imported: BTreeMap<u64, i64>,
 }
 impl_extensible!(
     HeadExtension,
@@ -205,12 +208,13 @@ impl_extensible!(
     as_released: |_| false,
     until 4: |head| head.history_since == LedgerTime(0) && head.cleanup.is_none()
         && [head.revision_count, head.layouts_count, head.experiment_count] == [0; 3] && head.fits_9_fields(),
-    until 9: HeadExtension::fits_9_fields
+    until 9: HeadExtension::fits_9_fields,
+    until 12: |head| head.imported.is_empty()
 );
 
 impl HeadExtension {
     fn fits_9_fields(&self) -> bool {
-        self.skipped_campaigns.is_empty() && self.crossed.is_empty() && self.team.revision == 0
+        self.skipped_campaigns.is_empty() && self.crossed.is_empty() && self.team.revision == 0 && self.imported.is_empty()
     }
 }
 
@@ -465,6 +469,7 @@ impl Restore {
                 skipped_campaigns: self.ledger.campaigns.skipped,
                 crossed: self.ledger.campaigns.crossed,
                 team: self.ledger.campaigns.team,
+                imported: self.ledger.campaigns.imported,
             } = extension;
         }
         self.has_head = true;

@@ -1,7 +1,8 @@
 //! The values and conditions that decide which users a campaign reaches, and when.
 //!
 //! A [`condition`] tests a user's [`attributes`] and token [`tags`], a [`device`]'s context, or an event's properties.
-//! A [`trigger`] delays a campaign until the user has sent enough matching events.
+//! A [`trigger`] delays a campaign until the user has sent enough matching events. Their properties are dropped,
+//! unless they are [`recorded`].
 
 pub mod number;
 pub mod attributes;
@@ -9,6 +10,7 @@ pub mod tags;
 pub mod condition;
 pub mod device;
 pub mod trigger;
+pub mod recorded;
 
 use serde::{Deserialize, Serialize};
 

@@ -1,7 +1,7 @@
 //! Triggers and the events that they count.
 //!
-//! The node that receives an event tests its properties, and only the results are committed. Properties therefore never
-//! reach the log.
+//! The node that receives an event tests its properties, and only the results are committed. A property reaches the
+//! log only if a campaign records it.
 
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};

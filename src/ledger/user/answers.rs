@@ -163,7 +163,7 @@ impl Settled {
     }
 
     /// Returns whether late answers apply: the delivery was not completed or reset, nor its campaign deleted or archived.
-    fn takes_late_answers(&self, campaigns: &Campaigns, version: Version) -> bool {
+    pub fn takes_late_answers(&self, campaigns: &Campaigns, version: Version) -> bool {
         let campaign = campaigns.get(&self.id).filter(|campaign| campaign.keeps_user_state());
         let has_campaign =
             campaign.is_some_and(|campaign| self.campaign_delivery.is_none_or(|past| past.campaign_number == campaign.number));

@@ -22,7 +22,7 @@ impl User {
             hooks::on_shown(self, context, index, &by.device);
         }
         let delivery = self.buffer.get(index);
-        let snooze = delivery.content.snooze().filter(|_| !hooks::is_requested_again(&self.settled, context, delivery));
+        let snooze = delivery.content.snooze().filter(|_| !hooks::is_requested_again(self, context, delivery));
         let reply = confirm(context, delivery, if snooze.is_some() { delivery.state } else { State::Dismissed }, ack);
         match snooze {
             Some(span) => self.snooze(context, index, by, span),

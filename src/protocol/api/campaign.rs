@@ -317,22 +317,47 @@ pub fn patch(body: &[u8]) -> Result<Change, BodyError> {
 /// # Errors
 /// [`BodyError`] if the body as a whole is invalid.
 pub fn users(body: &[u8]) -> Result<Vec<Result<UserId, BodyError>>, BodyError> {
-    users_of(&Fields::read(body, &["users"])?)
+    each_user(&Fields::read(body, &["users"])?, user_of)
 }
 
 /// Parses a request for links: the users, and how long the links are valid.
 pub(crate) fn links(body: &[u8]) -> Result<(Vec<UserId>, Millis), BodyError> {
     const DAY_MS: u64 = 24 * 3_600_000;
     let fields = Fields::read(body, &["users", "expires"])?;
-    let users = users_of(&fields)?.into_iter().collect::<Result<_, _>>()?;
+    let users = each_user(&fields, user_of)?.into_iter().collect::<Result<_, _>>()?;
     Ok((users, fields.duration("expires", Millis(1_000)..=Millis(90 * DAY_MS))?.unwrap_or(Millis(30 * DAY_MS))))
 }
 
-fn users_of(fields: &Fields<'_>) -> Result<Vec<Result<UserId, BodyError>>, BodyError> {
-    let users = fields.list("users", USERS_MAX)?.ok_or_else(|| BodyError::bad("users", "is required"))?;
-    let user = |(index, user): (usize, &RawValue)| {
-        let text = text_of(user).ok_or_else(|| "must be a string".to_owned());
-        text.and_then(|text| new_id(&text, UserId::parse)).map_err(|must| BodyError::bad(format!("users[{index}]"), must))
+/// A user who has finished a campaign elsewhere.
+pub(crate) struct FinishedUser {
+    pub user: UserId,
+    pub at: Result<Option<LedgerTime>, BodyError>,
+}
+
+/// Parses a request to mark users as finished no later than `latest`: each user, and whether to undo the import.
+pub(crate) fn finished(body: &[u8], latest: LedgerTime) -> Result<(Vec<Result<FinishedUser, BodyError>>, bool), BodyError> {
+    let fields = Fields::read(body, &["users", "undo"])?;
+    let read = |index: usize, item: &RawValue| {
+        if !item.get().starts_with('{') {
+            return Ok(FinishedUser { user: user_of(index, item)?, at: Ok(None) });
+        }
+        let in_item = |error: BodyError| error.under(&format!("users[{index}]"));
+        let fields = Fields::read(item.get().as_bytes(), &["user", "at"]).map_err(in_item)?;
+        let at = match time(&fields, "at") {
+            Ok(Some(at)) if at > latest => Err(BodyError::bad("at", "cannot be in the future")),
+            at => at,
+        };
+        Ok(FinishedUser { user: fields.id("user", UserId::parse).map_err(in_item)?, at: at.map_err(in_item) })
     };
-    Ok(users.into_iter().enumerate().map(user).collect())
+    Ok((each_user(&fields, read)?, fields.flag("undo")?))
+}
+
+fn each_user<T>(fields: &Fields<'_>, read: impl Fn(usize, &RawValue) -> T) -> Result<Vec<T>, BodyError> {
+    let users = fields.list("users", USERS_MAX)?.ok_or_else(|| BodyError::bad("users", "is required"))?;
+    Ok(users.into_iter().enumerate().map(|(index, user)| read(index, user)).collect())
+}
+
+fn user_of(index: usize, user: &RawValue) -> Result<UserId, BodyError> {
+    let text = text_of(user).ok_or_else(|| "must be a string".to_owned());
+    text.and_then(|text| new_id(&text, UserId::parse)).map_err(|must| BodyError::bad(format!("users[{index}]"), must))
 }

@@ -13,6 +13,7 @@ use crate::ledger::model::ids::{EventId, EventName};
 use crate::ledger::model::time::Millis;
 use crate::ledger::targeting::attributes::{AttributePatch, Attributes, AttributesError, NAME_MAX_BYTES, is_name};
 use crate::ledger::targeting::condition::{CONDITION_MAX_BYTES, Condition, ConditionError, stray_space_warning};
+use crate::ledger::targeting::recorded::EVENT_PREFIX;
 use crate::ledger::targeting::trigger::{Event, Trigger};
 use crate::protocol::duration::DAY;
 use crate::protocol::kinds::Fault;
@@ -101,6 +102,9 @@ pub(super) fn warnings(spec: &CampaignSpec) -> Vec<Fault> {
     if let Some(trigger) = &spec.options.trigger {
         warnings.extend(space_warning("trigger.event".to_owned(), trigger.event.as_str()));
         warnings.extend(trigger.condition.iter().flat_map(|condition| condition_warnings("trigger.match", condition)));
+    } else if let Some(index) = spec.options.record.iter().position(|name| name.starts_with(EVENT_PREFIX)) {
+        let must = "names a property of the triggering event, but the campaign has no `trigger`, so it is never recorded";
+        warnings.push(Fault { field: format!("record[{index}]"), must: must.to_owned() });
     }
     if let Some(goal) = &spec.options.goal {
         warnings.extend(space_warning("goal.event".to_owned(), goal.event.as_str()));

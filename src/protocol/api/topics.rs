@@ -28,14 +28,15 @@ pub(crate) fn read(body: &[u8]) -> Result<Vec<Topic>, BodyError> {
 }
 
 fn read_topic(topic: &RawValue) -> Result<Topic, BodyError> {
-    let fields = Fields::read(topic.get().as_bytes(), &["name", "keywords"])?;
+    let fields = Fields::read(topic.get().as_bytes(), &["name", "keywords", "match"])?;
     let name = read_text("name", fields.value("name"))?;
     let keywords = match fields.list("keywords", KEYWORDS_MAX) {
         Ok(Some(keywords)) if !keywords.is_empty() => keywords,
         _ => return Err(BodyError::bad("keywords", format!("must be an array of 1 to {KEYWORDS_MAX} keywords"))),
     };
     let keywords = keywords.into_iter().enumerate().map(|(index, keyword)| read_text(&format!("keywords[{index}]"), Some(keyword)));
-    Ok(Topic { name, keywords: keywords.collect::<Result<_, _>>()? })
+    let matches_words = fields.word("match", &[("anywhere", false), ("words", true)])?.unwrap_or(false);
+    Ok(Topic { name, keywords: keywords.collect::<Result<_, _>>()?, matches_words })
 }
 
 fn read_text(field: &str, value: Option<&RawValue>) -> Result<String, BodyError> {

@@ -9,6 +9,7 @@ use super::{Campaigns, HOME, now};
 use crate::interfaces::ReadError;
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView, CatalogScope};
 use crate::ledger::campaign::{Audience, Campaign};
+use crate::ledger::features::follow_up::tests_answers;
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::responses::filter::ANSWER_PREFIX;
 use crate::ledger::responses::question_map::QuestionMap;
@@ -28,6 +29,16 @@ impl Campaigns {
     pub(crate) async fn follow_ups(&self, id: &EngagementId) -> Result<Vec<Arc<Campaign>>, ReadError> {
         let views = self.definitions(CatalogScope::Unarchived).await?;
         Ok(views.into_iter().map(|view| view.campaign).filter(|campaign| campaign.depends_on(id, now())).collect())
+    }
+
+    /// Returns a warning for each follow-up that may select the users with an imported completion of the campaign.
+    pub(crate) async fn import_warnings(&self, id: &EngagementId) -> Result<Vec<String>, ReadError> {
+        let follow_ups = self.follow_ups(id).await?;
+        let selecting = follow_ups.iter().filter(|own| matches!(&own.spec().audience, Audience::Match(rules) if !tests_answers(rules, id)));
+        let hint = "hint: to leave them out, let its audience also test an answer, or a completion time after this import";
+        Ok(selecting
+            .map(|own| format!("the follow-up `{}` treats these users as having completed `{id}`, so it may select them; {hint}", own.id()))
+            .collect())
     }
 
     /// Returns the warnings about the `$campaign` rules of an audience.

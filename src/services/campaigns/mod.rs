@@ -11,6 +11,7 @@ mod answers;
 mod archiving;
 mod catalog;
 mod checklists;
+pub(crate) mod contacts;
 mod deletion;
 mod experiments;
 mod feed_answers;

@@ -1,5 +1,7 @@
 //! Measures the response store across all shards and enforces `responses.max_bytes`. Also reports full ledgers.
 
+use std::collections::BTreeMap;
+
 use futures_util::future::{join_all, try_join, try_join_all};
 use metrics::gauge;
 use tracing::{info, warn};
@@ -33,6 +35,16 @@ pub struct Storage {
     pub ledger: Capacity,
     /// Whether a ledger has no capacity for visitors.
     ledger_blocks_visitors: bool,
+    /// Indexed by shard: the number of imported completions, by campaign number.
+    imported: Vec<BTreeMap<u64, i64>>,
+}
+
+/// The state of one shard's ledger.
+#[derive(Default)]
+struct LedgerUsage {
+    capacity: Capacity,
+    blocks_visitors: bool,
+    imported: BTreeMap<u64, i64>,
 }
 
 /// The limits that were last reported as reached.
@@ -81,6 +93,11 @@ impl Storage {
     #[must_use]
     pub fn responses_of(&self, campaign: &Campaign) -> Option<u64> {
         self.shards.iter().all(Option::is_some).then(|| self.usage_of(campaign).map(|usage| usage.responses).sum())
+    }
+
+    /// Returns the number of users who are marked as having finished the campaign elsewhere.
+    pub(crate) fn imports_of(&self, campaign: &Campaign) -> i64 {
+        self.imported.iter().filter_map(|counts| counts.get(&campaign.number)).sum()
     }
 
     /// Returns whether the store is full and the campaign collects responses.
@@ -132,23 +149,28 @@ impl Campaigns {
         let is_partial = |shard: ShardId| scope == CatalogScope::Unarchived && shard.0 > 0;
         let query = |shard: ShardId| if is_partial(shard) { ResponseQuery::UnarchivedUsage } else { ResponseQuery::Usage };
         let usage = try_join_all(self.shards().map(|shard| self.usage(shard, query(shard))));
-        let (shards, ledgers) = try_join(usage, try_join_all(self.shards().map(|shard| self.capacity(shard)))).await?;
+        let (shards, ledgers) = try_join(usage, try_join_all(self.shards().map(|shard| self.ledger_usage(shard)))).await?;
         let (shards, blocks_visitors) = shards.into_iter().unzip();
         Ok(Storage {
             shards,
             blocks_visitors,
             max_bytes: self.parts.responses_max_bytes,
-            ledger: ledgers.iter().map(|(capacity, _)| *capacity).max().unwrap_or_default(),
-            ledger_blocks_visitors: ledgers.iter().any(|(_, blocks_visitors)| *blocks_visitors),
+            ledger: ledgers.iter().map(|ledger| ledger.capacity).max().unwrap_or_default(),
+            ledger_blocks_visitors: ledgers.iter().any(|ledger| ledger.blocks_visitors),
+            imported: ledgers.into_iter().map(|ledger| ledger.imported).collect(),
         })
     }
 
-    /// Returns the capacity of a shard's ledger, and whether it has none for visitors.
-    async fn capacity(&self, shard: ShardId) -> Result<(Capacity, bool), ReadError> {
+    async fn ledger_usage(&self, shard: ShardId) -> Result<LedgerUsage, ReadError> {
         match self.parts.read.targeting(shard, &TargetingQuery::Capacity).await? {
-            TargetingReply::Capacity(capacity) => Ok((capacity, false)),
-            TargetingReply::CapacityWithoutVisitors(capacity) => Ok((capacity, true)),
-            TargetingReply::Unsupported => Ok((Capacity::default(), false)),
+            TargetingReply::Capacity(capacity) => Ok(LedgerUsage { capacity, ..LedgerUsage::default() }),
+            TargetingReply::CapacityWithoutVisitors(capacity) => {
+                Ok(LedgerUsage { capacity, blocks_visitors: true, ..LedgerUsage::default() })
+            }
+            TargetingReply::CapacityWithImports { capacity, blocks_visitors, imported } => {
+                Ok(LedgerUsage { capacity, blocks_visitors, imported })
+            }
+            TargetingReply::Unsupported => Ok(LedgerUsage::default()),
             _ => Err(ReadError),
         }
     }

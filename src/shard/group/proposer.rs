@@ -380,6 +380,7 @@ impl Proposer {
             }
             Command::Attach { attach, .. } => attach.waited = self.stamper.ledger_span(attach.waited),
             Command::Track { track: Track { occurred_at: Some(at), .. }, .. }
+            | Command::TrackWithValues { track: Track { occurred_at: Some(at), .. }, .. }
             | Command::Identify { identify: Identify { occurred_at: Some(at), .. }, .. } => *at = at.plus(Millis(self.stamper.ahead_ms())),
             _ => {}
         }

@@ -161,6 +161,10 @@ impl Read for Shards {
                 let query = query.clone();
                 self.scan(*shard, move |population| TargetingReply::Lookup(population.look_up(&query))).await
             }
+            Query::Targeting(shard, TargetingQuery::Contacts(ids)) => {
+                let ids = ids.clone();
+                self.scan(*shard, move |population| TargetingReply::Contacts(population.contacts(&ids))).await
+            }
             Query::UsersWith { .. } => {
                 let searching = async {
                     let _permit = self.searches.acquire().await.map_err(|_| ReadError)?;

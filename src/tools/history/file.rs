@@ -166,6 +166,7 @@ fn renumber(what: &mut Event, process: u16) -> Result<(), u64> {
         | Event::Archive { .. }
         | Event::Archived { .. }
         | Event::Cap { .. }
+        | Event::Imported { .. }
         | Event::Requestable { .. }
         | Event::Counted { .. }
         | Event::Merge { .. }

@@ -401,6 +401,11 @@ pub enum Event {
         per_ms: u64,
         campaigns: Vec<String>,
     },
+    /// The user is marked as having finished the campaign elsewhere, before it could reach the user.
+    Imported {
+        user: String,
+        campaign: String,
+    },
     /// Users can request this campaign from its start.
     Requestable {
         campaign: String,
@@ -482,6 +487,7 @@ impl Event {
             Event::Archive { .. } => "archive",
             Event::Archived { .. } => "archived",
             Event::Cap { .. } => "cap",
+            Event::Imported { .. } => "imported",
             Event::Requestable { .. } => "requestable",
             Event::Request { .. } => "request",
             Event::Requested { .. } => "requested",

@@ -36,7 +36,7 @@ fn statuses(response: &Value) -> Vec<&str> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn shared_payload_is_not_sent_per_user_and_survives_a_restart() {
-    let mut cluster = Cluster::start(Plan::of(3)).await;
+    let mut cluster = Cluster::start(Plan::of(3).with("http.request_timeout", "25s")).await;
     let api = cluster.member(0).admin();
     let before = api.metric("engage_link_bytes_total").await;
     assert_eq!(statuses(&api.post("/v1/engagements", &announcement()).await.ok(200)).len(), USERS);
@@ -53,7 +53,7 @@ async fn shared_payload_is_not_sent_per_user_and_survives_a_restart() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn items_keep_their_order_through_a_merge_and_a_failover() {
-    let mut cluster = Cluster::start(Plan::of(3)).await;
+    let mut cluster = Cluster::start(Plan::of(3).with("http.request_timeout", "25s")).await;
     let api = cluster.member(0).admin();
     api.post("/v1/users/account/merge", &json!({"from": user(0)})).await.ok(200);
     let ids: Vec<String> = (0..20).map(|number| format!("e{number}")).collect();

@@ -1,12 +1,12 @@
 //! Short links, added questions and response deletions, which 0.5.0 introduced, work at every stage of an upgrade.
-//! So does `top`, while topics and `goal.tuning` wait for the last node.
+//! So does `top`, while topics and `goal.tuning` wait for the last node, as do the imports and results of 0.7.0.
 
 use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::binary::{self, Installation};
 use super::targeting::send;
-use crate::support::api::Api;
+use crate::support::api::{Api, encode};
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::requests::{page_hello, requested_offer};
 use crate::support::wait;
@@ -44,6 +44,54 @@ async fn survey_features_of_5274d2f_work_throughout_an_upgrade() {
     assert_eq!(responses.iter().map(|response| &response["user"]).collect::<Vec<_>>(), ["ann"]);
     let summary = send(&cluster.member(1).admin(), Method::GET, &format!("{SURVEY}/summary?by=$topic"), &Value::Null).await.ok(200);
     assert_eq!(summary["groups"][0]["value"], "Speed");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn imports_and_new_results_wait_for_the_last_node_of_df277f4() {
+    let released = binary::released("df277f4");
+    let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();
+    installations[1..].iter().for_each(|installation| installation.replace(&binary::current()));
+    let mut cluster = Cluster::start(Plan::of(NODES).on_hosts(installations.iter().map(Installation::host).collect())).await;
+    cluster.until_balanced().await;
+    let api = cluster.member(1).admin();
+    add_question(&api, &mut Vec::new()).await;
+    complete(&cluster, 1, &short_link(&api, "ann").await).await;
+    let rating = json!({"engagement": {"payload": 1}, "audience": "everyone", "trigger": {"event": "closed"}, "record": ["$event.agent"]});
+    let requests = [
+        (Method::POST, format!("{SURVEY}/finished"), json!({"users": ["bob", "cy"]})),
+        (Method::PUT, "/v1/campaigns/rating".to_owned(), rating),
+        (Method::PUT, "/v1/topics".to_owned(), json!({"topics": [{"name": "Speed", "match": "words", "keywords": ["speed"]}]})),
+        (Method::GET, format!("{SURVEY}/summary?by=$topic&match={}", encode(r#"{"$state":"completed"}"#)), Value::Null),
+        (Method::GET, format!("{SURVEY}/responses?include=email"), Value::Null),
+    ];
+    for (method, path, body) in &requests {
+        api.send(api.request(method.clone(), path).json(body)).await.problem(503, "unavailable");
+    }
+
+    installations[0].upgrade(&mut cluster, 0).await;
+    cluster.until_balanced().await;
+    for index in 0..NODES {
+        let api = cluster.member(index).admin();
+        for (method, path, body) in &requests {
+            let response = send(&api, method.clone(), path, body).await;
+            assert!(response.status < 300, "{path}: {}", response.text);
+        }
+        send(&api, Method::POST, "/v1/users/ann/events", &json!({"event": "closed", "properties": {"agent": index}})).await.ok(200);
+        let export = send(&api, Method::GET, "/v1/users/ann/export", &Value::Null).await.ok(200);
+        assert_eq!(export["event_properties"][0]["properties"], json!({"agent": 0}));
+    }
+    assert_eq!(send(&api, Method::GET, SURVEY, &Value::Null).await.ok(200)["totals"]["imported"], 2);
+
+    // A restarted node does not know the version of a member that is down.
+    (1..NODES).for_each(|index| cluster.member_mut(index).kill());
+    cluster.restart_without_waiting(1);
+    let api = cluster.member(1).admin();
+    for (method, path, body) in &requests {
+        let served =
+            || async { api.try_send(api.request(method.clone(), path).json(body)).await.ok().filter(|response| response.status == 200) };
+        wait::until("the restarted node serves the request", served).await;
+    }
 }
 
 async fn check_newer_features(api: &Api, is_upgrade_complete: bool) {

@@ -7,6 +7,8 @@ mod cap;
 mod quotas;
 mod requests;
 mod once_per_person;
+mod imports;
+mod event_values;
 mod links;
 mod visitors;
 #[cfg(feature = "server")]

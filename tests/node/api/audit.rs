@@ -35,6 +35,9 @@ async fn changes_are_recorded_and_survive_a_crash() {
     send(&publisher, Method::POST, "/v1/campaigns/nps/test", &json!({"user": "ann"})).await;
     send(&admin, Method::PUT, path, &live).await;
     send(&publisher, Method::POST, "/v1/campaigns/nps/users", &json!({"users": ["ann"]})).await;
+    for undo in [false, false, true] {
+        send(&publisher, Method::POST, "/v1/campaigns/nps/finished", &json!({"users": ["bob"], "undo": undo})).await;
+    }
     for change in [json!({"paused": true}), json!({"paused": false}), json!({"ended": true})] {
         send(&publisher, Method::PATCH, path, &change).await;
     }
@@ -50,6 +53,8 @@ async fn changes_are_recorded_and_survive_a_crash() {
         "publisher campaign.test nps",
         "admin campaign.launch nps",
         "publisher campaign.add_users nps",
+        "publisher campaign.mark_finished nps",
+        "publisher campaign.unmark_finished nps",
         "publisher campaign.pause nps",
         "publisher campaign.resume nps",
         "publisher campaign.end nps",

@@ -85,6 +85,8 @@ pub const PATHS: &[(&str, u64)] = &[
     ("experiment_archived", 1),
     // About one seed in five has a global cap.
     ("campaign_capped", 10),
+    // One seed in five imports completions.
+    ("import_merged", 5),
     // About one seed in three has requests.
     ("request_offered", 50),
     ("request_completed", 10),

@@ -4,6 +4,7 @@ pub mod publisher;
 pub mod campaigns;
 pub mod cap;
 pub mod requests;
+pub mod imports;
 pub mod sign_ins;
 pub mod visitors;
 pub mod survey;

@@ -42,7 +42,7 @@ pub struct CampaignBody {
     #[schema(value_type = Option<f64>)]
     pub percent: Option<Number>,
     pub trigger: Option<TriggerBody>,
-    /// The stored attributes that are copied into each response.
+    /// The stored attributes and event properties that are copied into each response.
     pub record: Vec<String>,
     /// Lists omit the variants' payloads.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -220,14 +220,17 @@ pub struct TotalsBody {
     /// is subtracted as soon as it is shown. For a later stop, the user stays counted until they finish or dismiss that
     /// stop.
     pub missing: Vec<i64>,
+    /// Users who are marked as having finished the campaign in another tool. `completed` does not count them.
+    #[schema(required = false)]
+    pub imported: i64,
 }
 
-impl From<Totals> for TotalsBody {
-    fn from(totals: Totals) -> TotalsBody {
+impl TotalsBody {
+    fn new(totals: Totals, imported: i64) -> TotalsBody {
         let Totals { listed, waiting, open, offered, shown, completed, dismissed, expired, withdrawn, dropped, steps, mut missing } =
             totals;
         missing.resize(steps.len(), 0);
-        TotalsBody { listed, waiting, open, offered, shown, completed, dismissed, expired, withdrawn, dropped, steps, missing }
+        TotalsBody { listed, waiting, open, offered, shown, completed, dismissed, expired, withdrawn, dropped, steps, missing, imported }
     }
 }
 
@@ -330,7 +333,7 @@ fn to_body(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignBod
         blocked_by,
         held_by_cap: None,
         responses: storage.responses_of(&campaign),
-        totals: totals.into(),
+        totals: TotalsBody::new(totals, storage.imports_of(&campaign)),
         dry_run: None,
     }
 }

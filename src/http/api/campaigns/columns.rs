@@ -122,19 +122,14 @@ impl ResponseColumns {
     }
 
     /// Encodes the header row.
-    pub(crate) fn header(&self) -> Bytes {
+    pub(crate) fn header(&self, included: &[&str]) -> Bytes {
         let mut first = vec!["user", "window", "state", "step", "revision", "started_at", "at"];
         first.extend(self.has_variants.then_some("variant"));
         let last: &[&str] = if self.has_flags { &["data", "attributes", "late", "duplicate"] } else { &["data", "attributes"] };
-        header(&first, &self.questions.names, &self.attributes, &[last, self.questions.page_name().as_slice()].concat())
+        header(&first, &self.questions.names, &self.attributes, &[last, self.questions.page_name().as_slice(), included].concat())
     }
 
-    /// Encodes one row per response.
-    pub(crate) fn rows(&self, responses: &[Response]) -> Bytes {
-        table::encode(responses.iter().map(|response| self.row(response)))
-    }
-
-    fn row(&self, Response { key, record }: &Response) -> Vec<Cell> {
+    pub(crate) fn row(&self, Response { key, record }: &Response) -> Vec<Cell> {
         let ResponseRecord { state, step, revision, started_at, at, .. } = *record;
         let data = json_of(record.data.as_ref());
         let attributes: &[u8] = if record.attributes.is_some() { json_of(record.attributes.as_ref()) } else { b"{}" };
@@ -192,7 +187,7 @@ mod tests {
         let columns =
             ResponseColumns::new(QuestionColumns::new(&survey, QuestionMap::default()), ["a;=1".to_owned(), "plan".to_owned()], &[]);
         let header = "user,window,state,step,revision,started_at,at,delta,data.window,$lang,\"attributes.a;'=1\",attributes.plan,data,attributes\r\n";
-        assert_eq!(columns.header(), header);
+        assert_eq!(columns.header(&[]), header);
         let key = ResponseKey { campaign: 1, user: UserId::parse("-5").unwrap(), window: "w1".parse().unwrap() };
         let record = ResponseRecord {
             state: State::Completed,
@@ -208,6 +203,6 @@ mod tests {
             variant: None,
         };
         let row = r#"'-5,w1,completed,2,,10,20,-5,,,,'=pro,"{""delta"":-5}","{""plan"":""=pro""}""#;
-        assert_eq!(columns.rows(&[Response { key, record }]), format!("{row}\r\n"));
+        assert_eq!(table::encode([columns.row(&Response { key, record })]), format!("{row}\r\n"));
     }
 }

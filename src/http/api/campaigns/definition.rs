@@ -56,7 +56,8 @@ pub struct Definition {
     /// Whether to offer the campaign again to users who have settled it.
     #[serde(skip_serializing_if = "Option::is_none")]
     again: Option<bool>,
-    /// The stored attributes to copy into each response.
+    /// The stored attributes to copy into each response. `$event.<name>` is a property of the event that fired the
+    /// trigger. Those values total at most 1 KiB, and further ones are omitted.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Option<Vec<String>>, max_items = 16)]
     record: Vec<String>,

@@ -9,11 +9,14 @@ pub(crate) mod summary;
 pub(crate) mod experiment;
 pub(crate) mod assignments;
 pub(crate) mod links;
+pub(crate) mod finished;
 mod bodies;
 mod columns;
+mod included;
 mod spreadsheet;
 mod wording;
 pub mod delete_response;
+mod put_warnings;
 mod edit_warnings;
 mod view_warnings;
 

@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use bytes::Bytes;
-use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use futures_util::{StreamExt as _, stream};
 use serde::Serialize;
 use serde::de::IgnoredAny;
+use serde_json::Value;
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
@@ -16,21 +17,25 @@ use crate::ledger::campaign::Campaign;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::version::Version;
 use crate::ledger::responses::Response;
 use crate::ledger::responses::filter::{ANSWER_PREFIX, ResponseFilter};
 use crate::ledger::responses::summary::{ATTRIBUTES_MAX, PageCursor};
 use crate::ledger::responses::topics::BY_TOPIC;
 use crate::protocol::api::targeting;
 use crate::protocol::kinds::PAGE_ANSWER;
+use crate::protocol::kinds::words::{items, plain};
 use crate::services::campaigns::{Campaigns, Page, Selection};
 use crate::services::merges::Merges;
 use crate::util::clock;
 
 use super::columns::{QuestionColumns, ResponseColumns, has_recorded_page};
+use super::included::{Column, Included};
 use super::spreadsheet::Spreadsheet;
 use super::to_problem;
 use crate::http::api::delivery_responses::raw_json;
 use crate::http::api::topics;
+use crate::http::export::table::{self, Cell};
 use crate::http::export::{self, Format, json};
 use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
@@ -73,6 +78,29 @@ pub struct ResponseLine {
     /// The user's variant. Present if the campaign has variants.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub variant: Option<String>,
+    /// The topics of the response's comments. Present with `include=topics`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Vec<String>>)]
+    pub topics: Option<Value>,
+    /// The user's current `name` attribute, or `null`. Present with `include=name`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub name: Option<Value>,
+    /// The user's current `email` attribute, or `null`. Present with `include=email`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub email: Option<Value>,
+}
+
+impl ResponseLine {
+    fn with(mut self, columns: &[Column], values: Vec<Value>) -> ResponseLine {
+        for (column, value) in columns.iter().zip(values) {
+            match column {
+                Column::Topics => self.topics = Some(value),
+                Column::Name => self.name = Some(value),
+                Column::Email => self.email = Some(value),
+            }
+        }
+        self
+    }
 }
 
 impl From<&Response> for ResponseLine {
@@ -90,29 +118,42 @@ impl From<&Response> for ResponseLine {
             late: record.is_late.then_some(true),
             duplicate: record.is_superseded.then_some(true),
             variant: record.variant.as_ref().map(ToString::to_string),
+            topics: None,
+            name: None,
+            email: None,
         }
     }
 }
 
-/// The layouts of the CSV.
-enum Table {
+/// The layouts of an export.
+enum Layout {
+    Lines,
     Fields(ResponseColumns),
     Words(Spreadsheet),
 }
 
-impl Table {
-    fn header(&self) -> Bytes {
+impl Layout {
+    fn header(&self, included: &Included) -> Option<Bytes> {
+        let columns = included.columns.iter().copied();
         match self {
-            Table::Fields(columns) => columns.header(),
-            Table::Words(sheet) => sheet.header(),
+            Layout::Lines => None,
+            Layout::Fields(fields) => Some(fields.header(&Vec::from_iter(columns.map(Column::name)))),
+            Layout::Words(sheet) => Some(sheet.header(&Vec::from_iter(columns.map(Column::title)))),
         }
     }
 
-    fn rows(&self, responses: &[Response]) -> Bytes {
-        match self {
-            Table::Fields(columns) => columns.rows(responses),
-            Table::Words(sheet) => sheet.rows(responses),
-        }
+    async fn rows(&self, responses: &[Response], included: &Included) -> Result<Bytes, ReadError> {
+        let rows = responses.iter().zip(included.values(responses).await?);
+        let cell = |value: Value| Cell::text(&items(&value).iter().map(plain).collect::<Vec<_>>().join(", "));
+        let join = |row: Vec<Cell>, values: Vec<Value>| row.into_iter().chain(values.into_iter().map(cell));
+        Ok(match self {
+            Layout::Lines => json::lines(rows.map(|(response, values)| ResponseLine::from(response).with(&included.columns, values))),
+            Layout::Fields(fields) => table::encode(rows.map(|(response, values)| join(fields.row(response), values))),
+            Layout::Words(sheet) => {
+                let counted = rows.filter(|(response, _)| !response.record.is_superseded);
+                table::encode(counted.map(|(response, values)| join(sheet.row(response), values)))
+            }
+        })
     }
 }
 
@@ -141,6 +182,7 @@ pub(crate) fn empty_object() -> Box<RawValue> {
         ("after" = Option<String>, Query, description = "The `Engage-Cursor` of the previous page. Requires `limit`.", max_length = 64),
         ("changed_since" = Option<i64>, Query, description = "Include only responses that changed in any way at this time or later, in milliseconds since the Unix epoch. Removed responses are not reported.", minimum = 0, maximum = 9_007_199_254_740_991_i64),
         ("columns" = Option<String>, Query, description = "`flags` appends `late` and `duplicate` to the CSV. `words` returns a CSV for spreadsheets, with titles, labels and readable times.", pattern = "^(flags|words)$"),
+        ("include" = Option<String>, Query, description = "Appends any of `topics`, `name` and `email`, separated by commas. The last two are the user's current attributes. `columns=words` then omits the headings of grids, and has no column for topics while the team has none.", pattern = "^(topics|name|email)(,(topics|name|email))*$"),
     ),
     responses(
         (status = 200, description = "The responses, in the format selected by `Accept`.", content((ResponseLine = "application/x-ndjson"), (schemas::ResponseTable = "text/csv")),
@@ -150,7 +192,8 @@ pub(crate) fn empty_object() -> Box<RawValue> {
 )]
 pub async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let permit = api.limits.feeds.enter()?;
-    let query = Query::read(&request, &["from", "to", "match", "limit", "after", "changed_since", "columns"])?;
+    let query = Query::read(&request, &["from", "to", "match", "limit", "after", "changed_since", "columns", "include"])?;
+    let include = Column::read(&query)?;
     let changed_since = query.time("changed_since")?;
     let layout = query.text("columns");
     if layout.is_some_and(|layout| !["flags", "words"].contains(&layout)) {
@@ -165,14 +208,18 @@ pub async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request:
     let selection = Selection { changed_since, ..all.clone() };
     let revisions = if format == Format::Csv { campaigns.revisions(&campaign).await? } else { Vec::new() };
     let has_page = has_recorded_page(&revisions);
+    // Without `include`, an export keeps the columns of earlier releases.
+    let keeps_headings = include.is_empty();
+    let included = Included::new(&api, include, all.map.clone(), format == Format::Csv && layout == Some("words")).await?;
     let columns_for = |attributes: Vec<String>| {
         let questions = QuestionColumns { has_page, ..QuestionColumns::new(&campaign.spec().engagement.payload, all.map.clone()) };
         if layout == Some("words") {
-            return Table::Words(Spreadsheet::new(questions, attributes, campaign.spec(), &revisions));
+            let sheet = Spreadsheet::new(questions, attributes, campaign.spec(), &revisions);
+            return Layout::Words(if keeps_headings { sheet } else { sheet.without_grid_headings() });
         }
         let mut columns = ResponseColumns::new(questions, attributes, &campaign.spec().options.variants);
         columns.has_flags = layout == Some("flags");
-        Table::Fields(columns)
+        Layout::Fields(columns)
     };
     let failed = |error| to_problem(&api, error);
     let mut response = format.response("responses");
@@ -182,30 +229,22 @@ pub async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request:
         if let Some(PageCursor { at, key_hash }) = next {
             response.insert_header((CURSOR_HEADER, format!("{}-{key_hash:016x}", at.0)));
         }
-        if format == Format::Ndjson {
-            return Ok(response.body(json::lines(responses.iter().map(ResponseLine::from))));
-        }
-        let columns = columns_for(attribute_names(&responses));
-        return Ok(response.body([columns.header(), columns.rows(&responses)].concat()));
+        let layout = if format == Format::Csv { columns_for(attribute_names(&responses)) } else { Layout::Lines };
+        return Ok(response.body([layout.header(&included).unwrap_or_default(), layout.rows(&responses, &included).await?].concat()));
     }
-    let columns = match format {
-        Format::Ndjson => None,
+    let layout = match format {
+        Format::Ndjson => Layout::Lines,
         Format::Csv => {
             // The changed rows get the same columns as a full export.
             let tally = export::scan(async { campaigns.summary(&all, None, None).await.map_err(failed) }).await?;
-            Some(columns_for(tally.attributes.into_iter().collect()))
+            columns_for(tally.attributes.into_iter().collect())
         }
     };
     let responses = campaigns.responses(selection).await.map_err(failed)?;
-    let header = columns.as_ref().map(Table::header);
-    let pages =
-        stream::try_unfold(
-            responses,
-            |mut responses| async move { Ok::<_, ReadError>(responses.next().await?.map(|page| (page, responses))) },
-        );
-    let rows = pages.map_ok(move |page| match &columns {
-        Some(columns) => columns.rows(&page),
-        None => json::lines(page.iter().map(ResponseLine::from)),
+    let header = layout.header(&included);
+    let rows = stream::try_unfold((responses, layout, included), |(mut responses, layout, included)| async move {
+        let Some(page) = responses.next().await? else { return Ok::<_, ReadError>(None) };
+        Ok(Some((layout.rows(&page, &included).await?, (responses, layout, included))))
     });
     Ok(export::streamed(response, stream::iter(header.map(Ok)).chain(rows), permit))
 }
@@ -221,6 +260,9 @@ pub(super) async fn select(
 ) -> Result<(Arc<Campaign>, Selection), Problem> {
     let (id, range) = (input::campaign(request)?, query.time_range()?);
     let condition = query.text("match").map(targeting::condition_parameter).transpose()?;
+    if condition.as_ref().is_some_and(|condition| condition.version() >= Version::RESULT_QUERIES) {
+        api.require_version(Version::RESULT_QUERIES).await?;
+    }
     let campaign = campaigns.settings(&id).await.map_err(|error| to_problem(api, error))?;
     // Results should not count a person twice while the owner has yet to mark a merged ID's response.
     if let Some(merges) = request.app_data::<web::Data<Merges>>() {
@@ -229,6 +271,7 @@ pub(super) async fn select(
     let mut map = campaigns.question_map(&campaign).await?;
     if by == Some(BY_TOPIC) || condition.as_ref().is_some_and(|condition| condition.names().contains(BY_TOPIC)) {
         let (_, topics) = topics::load(api).await?;
+        api.require_version(topics::version_of(&topics)).await?;
         if topics.is_empty() {
             warnings::warn_in_header(request, "the team has no topics; hint: define them with PUT /v1/topics".to_owned());
         }

@@ -40,7 +40,13 @@ impl Spreadsheet {
         Spreadsheet { questions, attributes, wordings, has_variants: !spec.options.variants.is_empty() }
     }
 
-    pub(super) fn header(&self) -> Bytes {
+    /// Removes the columns of the headings of grids.
+    pub(super) fn without_grid_headings(mut self) -> Spreadsheet {
+        self.questions.names.retain(|name| !self.wordings.get(name).is_some_and(|wording| wording.is_grid_heading));
+        self
+    }
+
+    pub(super) fn header(&self, included: &[&str]) -> Bytes {
         let mut headings = vec![Heading::fixed("User"), Heading::fixed("Time (UTC)")];
         headings.extend(self.questions.names.iter().map(|name| self.heading(name)));
         headings.extend(self.questions.names.is_empty().then(|| Heading::fixed("Answer")));
@@ -48,6 +54,7 @@ impl Spreadsheet {
         headings.extend(self.has_variants.then(|| Heading::fixed("Variant")));
         headings.extend(self.attributes.iter().map(|name| Heading { title: name.clone(), qualifier: Some("attribute") }));
         headings.extend(self.questions.has_page.then(|| Heading::fixed("Page")));
+        headings.extend(included.iter().map(|title| Heading::fixed(title)));
         let is_shared = |title: &str| headings.iter().filter(|other| other.title.eq_ignore_ascii_case(title)).count() > 1;
         let cells = headings.iter().map(|Heading { title, qualifier }| match qualifier {
             Some(qualifier) if is_shared(title) => Cell::text(&format!("{title} ({qualifier})")),
@@ -56,12 +63,7 @@ impl Spreadsheet {
         [BYTE_ORDER_MARK, &table::encode([cells])].concat().into()
     }
 
-    /// Encodes the responses that a summary counts.
-    pub(super) fn rows(&self, responses: &[Response]) -> Bytes {
-        table::encode(responses.iter().filter(|response| !response.record.is_superseded).map(|response| self.row(response)))
-    }
-
-    fn row(&self, Response { key, record }: &Response) -> Vec<Cell> {
+    pub(super) fn row(&self, Response { key, record }: &Response) -> Vec<Cell> {
         let data = record.data.as_ref().map(|data| self.questions.map.with_current_keys(&record.into(), &data.0));
         let answers: Value = data.and_then(|data| serde_json::from_slice(&data).ok()).unwrap_or_default();
         let time = humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(record.at.0)).to_string();

@@ -19,6 +19,7 @@ pub(super) struct Wording {
     pub position: String,
     /// The text of each choice or button, by its key.
     pub labels: BTreeMap<String, String>,
+    pub is_grid_heading: bool,
 }
 
 /// Returns the wording of each question by its key. `revisions` starts with the current one.
@@ -39,7 +40,12 @@ pub(super) fn collect(map: &QuestionMap, revisions: &[Arc<Revision>]) -> BTreeMa
                         true => (format!("{title} (removed)"), format!(" in revision {revision}")),
                         false => (title, String::new()),
                     };
-                    Wording { title, position: format!("question {number}{of_variant}{of_revision}"), labels: BTreeMap::new() }
+                    Wording {
+                        title,
+                        position: format!("question {number}{of_variant}{of_revision}"),
+                        labels: BTreeMap::new(),
+                        is_grid_heading: is_grid_heading(&payload, id),
+                    }
                 });
                 for (label, text) in labels {
                     let key = keys.as_ref().and_then(|keys| keys.labels.get(&label).copied()).unwrap_or(&label);
@@ -49,6 +55,14 @@ pub(super) fn collect(map: &QuestionMap, revisions: &[Arc<Revision>]) -> BTreeMa
         }
     }
     wordings
+}
+
+/// Returns whether a question only introduces the ratings on its page. With a link, its answer would be the click.
+fn is_grid_heading(payload: &Value, id: &str) -> bool {
+    items(&payload["questions"]).windows(2).any(|pair| {
+        let is_heading = pair[0]["id"] == id && pair[0]["type"] == "info" && pair[0]["href"].is_null();
+        is_heading && pair[1]["type"] == "rating" && pair[1]["same_page"] == true
+    })
 }
 
 /// A survey's question, a checklist's item, or the buttons of a message.

@@ -46,6 +46,7 @@ pub(super) static ALL: &[fn() -> utoipa::openapi::OpenApi] = documents![
     campaigns::patch,
     campaigns::delete,
     campaigns::users,
+    campaigns::finished::mark,
     campaigns::links::create,
     campaigns::answers::answers,
     campaigns::responses::list,

@@ -202,6 +202,29 @@ pub struct CampaignUsers {
     users: Vec<String>,
 }
 
+/// Users who have finished a campaign in another tool.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct CampaignFinished {
+    #[schema(max_items = 10_000)]
+    users: Vec<FinishedItem>,
+    /// Removes these users' imported completions instead. Real completions stay.
+    undo: Option<bool>,
+}
+
+/// A user's ID, or an ID with a time.
+#[derive(Deserialize, ToSchema)]
+#[serde(untagged)]
+enum FinishedItem {
+    Id(String),
+    Dated {
+        user: String,
+        /// When the user finished, in milliseconds since the Unix epoch. It cannot be before 2001 or in the future.
+        /// Defaults to the time of an earlier import, or else to now.
+        at: Option<u64>,
+    },
+}
+
 /// The users who get a link.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -262,7 +285,7 @@ pub struct TimeRangeQuery {
     /// Include only responses whose `at` is before this time, in milliseconds since the Unix epoch.
     #[param(minimum = 0, maximum = 9_007_199_254_740_991_i64)]
     to: Option<i64>,
-    /// Include only responses that pass this JSON condition on `answer.<question>`, `$variant`, `$topic` and
+    /// Include only responses that pass this JSON condition on `answer.<question>`, `$state`, `$variant`, `$topic` and
     /// attributes, such as `{"answer.nps":{"$lte":6},"plan":"pro"}`. Any text of the maximum length fits the limit of
     /// 64 KiB for an encoded URL. The server accepts up to 16 KiB in a URL that fits.
     #[param(rename = "match", max_length = 4096)]

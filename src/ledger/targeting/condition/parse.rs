@@ -9,10 +9,11 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::{Condition, Meaning, Name, Node, Operand, Position, Relation, Root, Test, formats, spelling};
 use crate::ledger::model::{EngagementId, Version, duration};
-use crate::ledger::responses::filter::ANSWER_PREFIX;
+use crate::ledger::responses::filter::{ANSWER_PREFIX, STATE};
 use crate::ledger::responses::summary::BY_VARIANT;
 use crate::ledger::responses::topics::BY_TOPIC;
 use crate::ledger::targeting::attributes::{NAME_MAX_BYTES, Scalar, Value, is_name};
+use crate::ledger::targeting::recorded::EVENT_PREFIX;
 
 /// Maximum size of a condition's JSON text.
 pub const CONDITION_MAX_BYTES: usize = 16 * 1024;
@@ -74,7 +75,7 @@ impl Condition {
         Condition::parse_for(text, Purpose::Audience)
     }
 
-    /// Parses a filter of responses, which may also test `$variant` and `$topic`.
+    /// Parses a filter of responses, which may also test `$variant`, `$topic`, `$state` and `$event.<name>`.
     ///
     /// # Errors
     /// See [`Condition::parse`].
@@ -130,7 +131,13 @@ impl Parser {
                 self.attribute(key, json, level)
             }
             BY_TOPIC if matches!(self.purpose, Purpose::Filter | Purpose::Stored) => self.attribute(key, json, level),
-            BY_TOPIC => Err(invalid("is allowed only in a filter of a campaign's responses")),
+            _ if (key == STATE || key.starts_with(EVENT_PREFIX)) && matches!(self.purpose, Purpose::Filter | Purpose::Stored) => {
+                self.version = self.version.max(Version::RESULT_QUERIES);
+                self.attribute(key, json, level)
+            }
+            _ if matches!(key, BY_TOPIC | STATE) || key.starts_with(EVENT_PREFIX) => {
+                Err(invalid("is allowed only in a filter of a campaign's responses"))
+            }
             _ if key.starts_with('$') => Err(invalid("is not an operator that combines conditions; hint: use $and, $or or $not")),
             _ if !is_name(key) => Err(invalid(format!("must be a name of 1 to {NAME_MAX_BYTES} bytes without control characters"))),
             name => self.attribute(name, json, level),

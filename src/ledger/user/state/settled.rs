@@ -68,8 +68,8 @@ pub(crate) struct CampaignDelivery {
     pub round: u32,
     pub was_offered: bool,
     pub was_seen: bool,
-    /// Whether the delivery expired because the campaign ended, or expired in a campaign with a trigger. If it was not
-    /// seen, the user can receive the campaign again.
+    /// Whether the delivery expired because the campaign ended, expired in a campaign with a trigger, or was withdrawn
+    /// by an import. If it was not seen, the user can receive the campaign again.
     pub is_cut_off: bool,
 }
 
@@ -131,6 +131,10 @@ impl Settled {
         self.standing() == Standing::Superseded
     }
 
+    pub fn is_withdrawn_by_import(&self) -> bool {
+        self.state == State::Withdrawn && self.campaign_delivery.is_some_and(|past| past.is_cut_off)
+    }
+
     /// Returns a copy that is no longer [`Standing::Current`].
     pub fn voided(&self) -> Settled {
         Settled { reason: Some(Reason::Reset), ..self.clone() }
@@ -144,7 +148,9 @@ impl Settled {
 
 /// Returns whether a record ends the other ID's copy: the user completed or dismissed it, or it was withdrawn.
 pub(crate) fn ends_other_copy(context: &Context<'_>, record: &Settled) -> bool {
-    let is_withdrawn = record.state == State::Withdrawn && matches!(record.reason, Some(Reason::Publisher | Reason::ResponseDeleted));
+    let is_withdrawn = record.state == State::Withdrawn
+        && matches!(record.reason, Some(Reason::Publisher | Reason::ResponseDeleted))
+        && !record.is_withdrawn_by_import();
     record.state.is_done() || is_withdrawn && context.settings.version.withdrawal_survives_merge() && !mutant!(MergeBringsBack)
 }
 

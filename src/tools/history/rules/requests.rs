@@ -5,12 +5,13 @@
 //! - With `once`, no delivery is offered after a completion. With `repeat`, a request returns `completed` only
 //!   after the campaign has ended.
 //! - G15: after a completion, the campaign is offered only to a device that has requested it since.
+//! - G15: a user with an imported completion gets no delivery.
 //! - A user's requests begin at most 20 deliveries of a campaign per day.
 //! - A link's connection receives only its own campaign, and only after the user has requested it.
 //!
 //! G1 ensures that each new delivery has a new key.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use crate::tools::history::Violation;
 use crate::tools::history::connection::Connection;
@@ -78,11 +79,27 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
             found.extend(seen.filter_map(|position| checker.returned_unasked(*position)));
         }
     }
+    found.extend(delivered_despite_import(facts));
     for Entry { what, .. } in facts.entries {
         let Event::Link { session, campaign } = what else { continue };
         let Some(connection) = facts.connection(*session) else { continue };
         let requests = requests.get(&(connection.user, campaign.as_str())).map_or(&[][..], Vec::as_slice);
         found.extend(beyond_link(facts, connection, requests));
+    }
+    found
+}
+
+fn delivered_despite_import(facts: &Facts<'_>) -> Vec<Violation> {
+    let mut imported = HashSet::new();
+    let mut found = Vec::new();
+    for Entry { t, what, .. } in facts.entries {
+        match what {
+            Event::Imported { user, campaign } => drop(imported.insert((user, campaign))),
+            Event::Offer { key, .. } | Event::Outcome { key, .. } if imported.remove(&(&key.user, &key.id)) => {
+                found.push(Violation::new("G15", *t, format!("{key} began although its user has an imported completion")).of(key));
+            }
+            _ => {}
+        }
     }
     found
 }

@@ -36,6 +36,7 @@ pub fn history(steps: &str) -> Sample {
             let key = Key::new("u", "x", window);
             sample.then(Event::Offer { session, key, offer: 1, step: 1, at: WALL_MS, data: Value::Null, payload: payload() })
         }
+        ["import", user] => sample.then(Event::Imported { user: user.to_owned(), campaign: id() }),
         ["trigger"] => sample.then(Event::Trigger { campaign: id(), count: 1 }),
         ["merge"] => sample.then(Event::Merge { user: "u".to_owned(), from: "visitor".to_owned() }),
         ["timeout"] => sample.then(Event::Error { session, code: "unavailable".to_owned(), retry: true, reference: Some(1) }),
@@ -58,6 +59,8 @@ pub fn history(steps: &str) -> Sample {
 #[test]
 fn deliveries_and_results_follow_the_campaign() {
     for (steps, rule) in [
+        ("import u, offer w1", Some("G15")),
+        ("import other, offer w1", None),
         ("once manual, offer w1", Some("request")),
         ("once manual, offer w1, request 1", Some("request")),
         ("once manual, request 1, offer w1, result 1 offered", None),

@@ -24,6 +24,7 @@ pub enum Draft {
 #[derive(Clone, Debug, Default)]
 pub struct Round {
     pub is_completed: bool,
+    pub is_imported: bool,
     pub is_dismissed: bool,
     pub is_expired: bool,
     /// The answer of the latest completion, if it is certain.
@@ -40,7 +41,9 @@ pub struct Round {
 pub struct History {
     pub round: Round,
     pub draft: Draft,
+    /// Also set by an import.
     pub has_ever_completed: bool,
+    pub has_ever_seen: bool,
     /// Whether the campaign has ever been meant to reach the person unasked.
     pub was_due: bool,
     pub has_opened_checklist: bool,
@@ -49,6 +52,12 @@ pub struct History {
     deleted_count: u64,
     /// The least and the most responses that count from earlier rounds.
     earlier_responses: (u64, u64),
+}
+
+impl Round {
+    pub fn is_finished(&self) -> bool {
+        self.is_completed || self.is_imported
+    }
 }
 
 impl History {
@@ -125,13 +134,17 @@ impl History {
     pub fn merge(&mut self, other: History, plan: &Plan) {
         let has_settled_answers = |one: &History| one.round.has_answers && one.draft == Draft::None;
         let may_have_settled = |one: &History| plan.kind == Kind::Checklist || has_settled_answers(one);
-        let is_settled = |one: &History| one.round.is_completed || one.round.is_dismissed;
+        let is_settled = |one: &History| one.round.is_finished() || one.round.is_dismissed;
         let (own, theirs) = (&self.round, &other.round);
         let is_completed = own.is_completed || theirs.is_completed;
+        let is_imported = own.is_imported || theirs.is_imported;
+        self.has_ever_seen |= other.has_ever_seen;
         let round = Round {
             is_completed,
+            is_imported,
             is_dismissed: own.is_dismissed || theirs.is_dismissed,
-            is_expired: own.is_expired || theirs.is_expired,
+            // An attempt that the person has seen stays over if the import is undone.
+            is_expired: own.is_expired || theirs.is_expired || is_imported && self.has_ever_seen,
             completed_answer: own.completed_answer.or(theirs.completed_answer).filter(|_| own.is_completed != theirs.is_completed),
             ticks: own.ticks.union(&theirs.ticks).filter(|_| !is_completed).cloned().collect(),
             has_answers: own.has_answers || theirs.has_answers,
@@ -176,7 +189,7 @@ impl History {
     /// Returns why the campaign must not appear unasked, if it must not.
     pub fn objection_to_offer(&self) -> Option<&'static str> {
         match () {
-            () if self.round.is_completed => Some("what a person has completed returns unasked"),
+            () if self.round.is_finished() => Some("what a person has completed returns unasked"),
             () if self.has_opened_checklist => None,
             () if self.round.is_dismissed => Some("what a person has dismissed returns unasked"),
             () if !self.was_due => Some("a campaign that only a request has opened returns unasked"),

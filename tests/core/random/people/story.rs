@@ -130,6 +130,12 @@ pub enum Event {
         per: u64,
     },
     Reset(usize),
+    /// Marks the person as having finished the campaign in another tool, or undoes that.
+    Import {
+        campaign: usize,
+        is_anonymous: bool,
+        is_undo: bool,
+    },
     Erase,
     /// Deletes one of the stored responses.
     Delete(usize),
@@ -228,6 +234,7 @@ fn event() -> impl Strategy<Value = Event> {
         2 => (1..=2_u8, select(&[MINUTE, DAY][..])).prop_map(|(max, per)| Event::SetCap { max, per }),
         1 => prop_oneof![campaign().prop_map(Event::Reset), Just(Event::Erase)],
         6 => deletion(),
+        8 => (0..2_usize, any::<bool>(), prop::bool::weighted(0.3)).prop_map(|(campaign, is_anonymous, is_undo)| Event::Import { campaign, is_anonymous, is_undo }),
         2 => select(&[Event::RestoreSnapshot, Event::Failover][..]),
     ]
 }

@@ -1,6 +1,7 @@
 //! Plays a story: its screens behave like the built-in views, and everything that they see is compared with the model.
 
 mod deletions;
+mod imports;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
@@ -241,6 +242,7 @@ impl World<'_> {
                 self.asked.remove(&(0, campaign));
                 self.cluster.apply(Command::Reset { user: user(0), id: EngagementId::parse(CAMPAIGNS[campaign]).unwrap() });
             }
+            Event::Import { campaign, is_anonymous, is_undo } => self.import(self.person(is_anonymous), campaign, is_undo)?,
             Event::Erase => self.erase(),
             Event::Delete(choice) => {
                 let responses = self.cluster.responses();
@@ -354,7 +356,7 @@ impl World<'_> {
         self.log.push(format!("  the result is {result:?}"));
 
         let (Campaign { plan, is_archived, windows, .. }, history) = (&self.campaigns[campaign], &self.histories[person][campaign]);
-        let is_final = history.round.is_completed && !plan.repeats();
+        let is_final = history.round.is_finished() && !plan.repeats();
         let is_allowed = is_link || plan.on_request.is_some() && self.is_in_audience(person, campaign);
         let awaited_count = self.asked.values().filter(|asked| asked.screen == screen && asked.is_awaited).count();
         let may_open = !plan.has(Trait::Control)
@@ -363,7 +365,7 @@ impl World<'_> {
         let expected = match (self.is_running(campaign), is_allowed) {
             (true, true) if is_final => Some(RequestReply::Completed),
             (true, true) if may_open => Some(RequestReply::Offered),
-            (false, true) if !is_link && self.has_ended(campaign) && !is_archived && history.round.is_completed => {
+            (false, true) if !is_link && self.has_ended(campaign) && !is_archived && history.round.is_finished() => {
                 Some(RequestReply::Completed)
             }
             _ => None,
@@ -457,7 +459,7 @@ impl World<'_> {
                 }
                 return Ok(());
             }
-            _ if is_dismiss => ensure(!history.round.is_completed || !is_upgraded, "a replay is snoozed")?,
+            _ if is_dismiss => ensure(!history.round.is_finished() || !is_upgraded, "a replay is snoozed")?,
             _ if is_stored => history.answer(&data),
             _ => history.tick(&data),
         }
@@ -632,7 +634,7 @@ impl World<'_> {
         let other = &self.histories[person][1 - campaign];
         ensure(self.histories[person][campaign].round.ticks.is_subset(ticks), "a checklist loses a tick")?;
         ensure(other.has_ever_completed || !ticks.contains("other"), "a checklist ticks an unfinished campaign")?;
-        let is_finished = other.round.is_completed && !self.campaigns[1 - campaign].is_archived;
+        let is_finished = other.round.is_finished() && !self.campaigns[1 - campaign].is_archived;
         ensure(!is_finished || ticks.contains("other"), "a checklist misses a finished campaign")
     }
 
@@ -670,6 +672,7 @@ impl World<'_> {
         }
         view.is_drawn = true;
         let history = &mut self.histories[page.person][campaign];
+        history.has_ever_seen = true;
         history.has_opened_checklist |= plan.kind == Kind::Checklist && is_requested;
         if !view.ticks.is_empty() {
             history.see_ticks();
@@ -721,13 +724,13 @@ impl World<'_> {
                 test["answer.nps"] = data_of(serial)["nps"].take();
             }
             // What an earlier round leaves behind is not part of G15.
-            if *is_archived || history.has_ever_completed != history.round.is_completed {
+            if *is_archived || history.has_ever_completed != history.round.is_finished() {
                 continue;
             }
             let audience = Condition::parse_audience(&json!({"$campaign": {"id": id, "match": test}}).to_string()).unwrap();
             let mut spec = CampaignSpec::new(engagement(&format!("after-{id}")), Audience::Match(audience));
             spec.options.ignores_cap = true;
-            follow_ups.push((spec.engagement.id.to_string(), history.round.is_completed));
+            follow_ups.push((spec.engagement.id.to_string(), history.round.is_finished()));
             assert!(self.cluster.change_campaign(&format!("after-{id}"), Change::Put(Box::new(spec))));
         }
         self.offered.clear();
@@ -746,7 +749,7 @@ impl World<'_> {
             let plan = &self.campaigns[campaign].plan;
             let is_certain =
                 !plan.has(Trait::Control) && !plan.has(Trait::Trigger) && self.is_running(campaign) && self.is_due(0, campaign);
-            let is_over = round.is_completed || round.is_dismissed || round.is_expired;
+            let is_over = round.is_finished() || round.is_dismissed || round.is_expired;
             ensure(!is_certain || is_over || self.offered.contains(CAMPAIGNS[campaign]), "what is due does not arrive")?;
         }
         Ok(())

@@ -36,6 +36,8 @@ export const otherColumns = ({ columns, layout }: UserList): number[] =>
 /** Returns whether a column seems to hold dates. Unreadable ones count, so that they are rejected and not ignored. */
 function hasDates(list: UserList, column: number, now: number): boolean {
   const isNamed = namesFinish(list.columns[column]);
+  // Nobody in such an export has finished.
+  if (!cellsOf(list, column).some(Boolean)) return isNamed && /complet|finish/i.test(list.columns[column] ?? "");
   function resemblesDate(cell: string): boolean {
     const numbers = cell.split(/\D+/).filter(Boolean);
     return (

@@ -1,0 +1,149 @@
+//! The properties of a triggering event that a response records.
+
+use std::sync::Arc;
+
+use engage::ledger::campaign::Change;
+use engage::ledger::campaign::options::OnRequest;
+use engage::ledger::campaign::team::{Retention, TeamSettings};
+use engage::ledger::model::reply::TrackReply;
+use engage::ledger::model::time::LedgerTime;
+use engage::ledger::model::version::Version;
+use engage::ledger::responses::Response;
+use engage::ledger::responses::deletion::Deletion;
+use engage::ledger::targeting::attributes::Attributes;
+use engage::ledger::targeting::query::{TargetingQuery, TargetingReply};
+use engage::ledger::targeting::recorded::RecordedValues;
+use engage::ledger::{Command, Reply};
+use serde_json::{Value, json};
+
+use super::campaigns::{id, put};
+use super::responses::{store_of, text};
+use crate::audience::targeting::{DAY, event, restart, send, triggered};
+use crate::delivery::merges::{merge, user};
+use crate::formats::snapshots::snapshot_chunks;
+use crate::harness::*;
+
+fn recording(count: u32, delay_ms: u64) -> Harness {
+    let mut spec = triggered(count, delay_ms);
+    spec.options.record = ["$event.notes", "$event.agent"].map(str::to_owned).into();
+    spec.options.on_request = Some(OnRequest::Once);
+    let mut harness = Harness::new();
+    harness.user = user("ann");
+    put(&mut harness, spec);
+    harness
+}
+
+fn command(harness: &Harness, properties: &Value) -> Command {
+    let reply = harness.ledger.query_targeting(&TargetingQuery::TriggersWithProperties { known: 0 }, LedgerTime(harness.now));
+    let TargetingReply::TriggersWithProperties(_, recorded) = reply else { panic!("{reply:?}") };
+    let values = RecordedValues::select(&recorded, &Attributes::from_properties(properties.as_object().unwrap()));
+    Command::TrackWithValues { user: harness.user.clone(), track: event(harness.now), values }
+}
+
+fn close_ticket(harness: &mut Harness, agent: &str) {
+    harness.advance(1);
+    assert_eq!(harness.apply(command(harness, &json!({"agent": agent, "other": "unrecorded"}))).reply, Reply::Track(TrackReply::Done));
+}
+
+/// Answers, and returns the attributes of the newest response.
+fn answer(harness: &mut Harness, step: u32) -> Value {
+    harness.ack_with("phone", harness.build_ack("nps", step, Some("[3]")));
+    serde_json::from_str(&text(store_of(harness).values().next_back().unwrap().attributes.as_ref())).unwrap()
+}
+
+fn is_stored(harness: &Harness, text: &str) -> bool {
+    String::from_utf8_lossy(&snapshot_chunks(&harness.ledger).concat()).contains(text)
+}
+
+#[test]
+fn firing_event_decides_through_later_events_and_a_merge() {
+    for merges_delivery in [false, true] {
+        let mut harness = recording(2, 1_000);
+        harness.user = user("anon");
+        ["early", "firing", "delayed"].iter().for_each(|agent| close_ticket(&mut harness, agent));
+        restart(&mut harness);
+        harness.advance(1_000);
+        if merges_delivery {
+            harness.attach("laptop");
+        }
+        close_ticket(&mut harness, "late");
+        assert!(is_stored(&harness, "firing") && !is_stored(&harness, "unrecorded"));
+        merge(&mut harness);
+        restart(&mut harness);
+        harness.user = user("ann");
+        harness.attach("phone");
+        assert_eq!(answer(&mut harness, 3), json!({"$event.agent": "firing"}));
+        assert!(!is_stored(&harness, "firing"));
+    }
+}
+
+#[test]
+fn trigger_that_fires_again_takes_new_values_for_a_late_answer() {
+    let mut harness = recording(1, 0);
+    close_ticket(&mut harness, "expired");
+    harness.advance(2 * HOUR);
+    assert!(!is_stored(&harness, "expired"));
+    harness.attach("phone");
+    for agent in ["first", "second"] {
+        close_ticket(&mut harness, agent);
+        harness.advance(2 * HOUR);
+    }
+    assert_eq!(answer(&mut harness, 3), json!({"$event.agent": "second"}));
+}
+
+#[test]
+fn request_keeps_the_values_during_the_delay_and_after_a_dismissal() {
+    let mut harness = recording(1, HOUR);
+    harness.attach("phone");
+    close_ticket(&mut harness, "firing");
+    harness.request("phone", "nps");
+    harness.dismiss("phone", "nps");
+    harness.request("phone", "nps");
+    assert_eq!(answer(&mut harness, 3), json!({"$event.agent": "firing"}));
+}
+
+#[test]
+fn value_beyond_the_limit_is_omitted() {
+    for (notes_bytes, kept) in [(1_022, "$event.notes"), (1_023, "$event.agent")] {
+        let mut harness = recording(1, 0);
+        harness.attach("phone");
+        harness.apply(command(&harness, &json!({"notes": "x".repeat(notes_bytes), "agent": 7})));
+        assert_eq!(Vec::from_iter(answer(&mut harness, 3).as_object().unwrap().keys()), [kept]);
+    }
+}
+
+#[test]
+fn sender_must_know_the_recorded_names_unless_the_rules_are_older() {
+    let mut harness = recording(1, 0);
+    assert_eq!(send(&mut harness, event(1)).reply, Reply::Track(TrackReply::Stale));
+    assert!(matches!(command(&harness, &json!({})).for_version(Version(11)), Some(Command::Track { .. })));
+}
+
+#[test]
+fn deletion_retention_erasure_and_archiving_free_the_values() {
+    let dismissed = || {
+        let mut harness = recording(1, 0);
+        harness.attach("phone");
+        close_ticket(&mut harness, "firing");
+        answer(&mut harness, 1);
+        harness.dismiss("phone", "nps");
+        harness.close("phone");
+        harness.advance(5 * DAY);
+        harness
+    };
+    let (key, record) = store_of(&dismissed()).pop_first().unwrap();
+    let retention = TeamSettings { revision: 1, retention: Some(Retention::new(ms(7 * DAY))), ..TeamSettings::default() };
+    for command in [
+        Command::DeleteResponses { deletions: vec![Deletion::from(&Response { key, record })], expiry: None },
+        Command::CopyTeamSettings(Arc::new(retention)),
+        Command::Forget { user: user("ann") },
+        Command::ChangeCampaign { id: id(), change: Change::Archive { if_unchanged: None } },
+    ] {
+        let mut harness = dismissed();
+        assert!(is_stored(&harness, "firing"));
+        harness.apply(command.clone());
+        harness.advance(DAY);
+        harness.advance(DAY);
+        assert!(!is_stored(&harness, "firing"), "{command:?}");
+    }
+}

@@ -1,1 +1,0 @@
-import{TemplateGallery as e}from"./TemplateGallery-BEUAj3A4.js";import{br as t,lt as n}from"./index-Mj0I5Grf.js";var r=t();function i(){return r.jsx(n,{title:`New campaign`,description:`Choose a template. You can change everything before you launch it.`,children:r.jsx(e,{})})}export{i as default};

@@ -1,1 +1,0 @@
-import{On as e,Xn as t,kn as n}from"./index-Mj0I5Grf.js";var r=t({queryKey:[`attributes`],queryFn:({signal:t})=>n(e.GET(`/v1/attributes`,{signal:t})),staleTime:6e4});export{r as t};

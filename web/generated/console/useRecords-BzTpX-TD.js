@@ -1,1 +1,0 @@
-import{r}from"./rolldown-runtime-BLXQ4ufn.js";import{f as t,h as n,p as e,wn as i,xr as a}from"./index-Mj0I5Grf.js";var o=r(a(),1);function s(){return o.useSyncExternalStore(n,e),t(i().name)}export{s as t};
