@@ -53,6 +53,9 @@ pub(super) struct Responses {
     /// With flags, append the columns late and duplicate to the CSV
     #[arg(long, value_parser = ["flags"], requires = "csv")]
     columns: Option<String>,
+    /// Add each response's topics, or its user's current name or email address; separate several with commas
+    #[arg(long, value_name = "FIELDS", value_delimiter = ',', value_parser = ["topics", "name", "email"])]
+    include: Vec<String>,
     /// Print JSON lines, which is the default
     #[arg(long = "json", conflicts_with = "csv")]
     _json: bool,
@@ -120,7 +123,9 @@ impl Responses {
         let (download, condition) = (&self.download, self.filter.condition.clone().map(Value::Object));
         let search = ResponseSearch { range: self.filter.range.range()?, condition, limit: self.limit, after: self.after.clone() };
         let export = ResponseExport { search, changed_since: self.changed_since, columns: self.columns.clone() };
-        download.print(download.target.api(Permission::Read)?.export_responses(&download.id, &export, download.media_type()).await?).await
+        let include = (!self.include.is_empty()).then(|| self.include.join(","));
+        let api = download.target.api(Permission::Read)?;
+        download.print(api.export_including(&download.id, &export, include.as_deref(), download.media_type()).await?).await
     }
 }
 

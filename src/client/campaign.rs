@@ -108,7 +108,7 @@ pub struct CampaignStatus {
     /// The API's `totals.missing`: the users who never found each step's target. Empty if there are none.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<i64>,
-    /// The fields that this client does not know.
+    /// The fields that this client does not know, and the API's `totals.imported` as `imported` unless it is 0.
     #[serde(flatten)]
     pub other: BTreeMap<String, Box<RawValue>>,
     #[serde(skip)]
@@ -168,9 +168,11 @@ fn parse_status(json: &str) -> serde_json::Result<CampaignStatus> {
     struct RestOfTotals {
         #[serde(default)]
         missing: Vec<i64>,
+        #[serde(default)]
+        imported: i64,
     }
     let mut fields: Fields = serde_json::from_str(json)?;
-    let RestOfTotals { missing } = take(&mut fields, "totals")?;
+    let RestOfTotals { missing, imported } = take(&mut fields, "totals")?;
     let responses = take(&mut fields, "responses")?;
     let blocked_by = take(&mut fields, "blocked_by")?;
     let held_by_cap = take(&mut fields, "held_by_cap")?;
@@ -181,6 +183,9 @@ fn parse_status(json: &str) -> serde_json::Result<CampaignStatus> {
     fields.retain(|name, _| !READ_ONLY_FIELDS.contains(&name.as_str()));
     let settings = fields.clone();
     fields.retain(|name, _| !CAMPAIGN_SETTINGS.contains(&name.as_str()));
+    if imported != 0 {
+        fields.insert("imported".to_owned(), serde_json::value::to_raw_value(&imported)?);
+    }
     Ok(CampaignStatus {
         campaign: serde_json::from_str(json)?,
         responses,
@@ -361,6 +366,20 @@ impl Api {
         let mut settings = draft.settings.clone();
         settings.remove("draft");
         self.one_campaign(self.request(Method::PUT, &path(&draft.campaign.id)).json(&settings)).await
+    }
+
+    /// Marks up to 10,000 users as finished: `POST /v1/campaigns/{id}/finished`. Returns their results and the warnings.
+    #[cfg(feature = "server")]
+    pub(crate) async fn mark_finished(&self, id: &str, users: &[Value], undo: bool) -> Result<(Vec<ManyItem>, Vec<String>), ApiError> {
+        #[derive(Deserialize)]
+        struct Reply {
+            results: Vec<ManyItem>,
+            #[serde(default)]
+            warnings: Vec<String>,
+        }
+        let request = self.request(Method::POST, &format!("{}/finished", path(id))).json(&json!({ "users": users, "undo": undo }));
+        let reply = self.json_with_warnings(request, |reply: &mut Reply| &mut reply.warnings).await?;
+        Ok((reply.results, reply.warnings))
     }
 
     pub(crate) async fn patch_campaign_with_status(&self, id: &str, change: &Value) -> Result<CampaignStatus, ApiError> {

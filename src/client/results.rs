@@ -176,6 +176,17 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`]. Codes include `not_found`.
     pub async fn export_responses(&self, id: &str, export: &ResponseExport, form: &str) -> Result<Pieces, ApiError> {
+        self.export_including(id, export, None, form).await
+    }
+
+    /// Like [`Api::export_responses`]. `include` names additional fields, such as `topics,email`.
+    pub(crate) async fn export_including(
+        &self,
+        id: &str,
+        export: &ResponseExport,
+        include: Option<&str>,
+        form: &str,
+    ) -> Result<Pieces, ApiError> {
         let (search, changed_since) = (&export.search, export.changed_since.map(|ms| ms.to_string()));
         let (limit, condition) = (search.limit.map(|limit| limit.to_string()), search.condition.as_ref().map(Value::to_string));
         let parameters = [
@@ -184,6 +195,7 @@ impl Api {
             ("after", search.after.as_deref()),
             ("changed_since", changed_since.as_deref()),
             ("columns", export.columns.as_deref()),
+            ("include", include),
         ];
         let path = search.range.query(&format!("{}/responses", path(id)), &parameters);
         self.pieces(self.request(Method::GET, &path).header(ACCEPT, form).timeout(DOWNLOAD_TIMEOUT)).await

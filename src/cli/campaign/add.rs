@@ -11,7 +11,7 @@ use crate::cli::polling::{WaitLimit, is_transient};
 use crate::cli::target::{Permission, Target};
 use crate::cli::user_list::ListOptions;
 use crate::cli::{output, value_parsers};
-use crate::client::{Api, ApiError, ManyItem};
+use crate::client::ApiError;
 use crate::config::Span;
 
 /// The maximum number of users per request.
@@ -48,7 +48,7 @@ impl Add {
         let api = self.target.api(Permission::ManageCampaigns)?;
         let (mut listed, mut known, mut rejected) = (0, 0, 0);
         for part in users.chunks(BATCH_USERS_MAX) {
-            let results = match self.list(&api, part).await {
+            let results = match with_retries(async || api.list_people(&self.id, part).await).await {
                 Err(error) if listed + known > 0 => {
                     let so_far = format!("{} of {} users added so far; it is safe to run the command again", listed + known, users.len());
                     return Err(error).context(so_far);
@@ -78,16 +78,16 @@ impl Add {
             Ok(())
         }
     }
+}
 
-    /// Adds one batch of users, retrying while the node is unavailable.
-    async fn list(&self, api: &Api, users: &[String]) -> Result<Vec<ManyItem>, ApiError> {
-        let has_warned = Cell::new(false);
-        let again = |error: &ApiError| {
-            if is_transient(error) && !has_warned.replace(true) {
-                output::note(format_args!("retrying for up to {RETRY_TIMEOUT}: {error}"));
-            }
-            is_transient(error)
-        };
-        WaitLimit::new(RETRY_TIMEOUT).call(async || api.list_people(&self.id, users).await, again).await
-    }
+/// Sends one batch of users, retrying while the node is unavailable.
+pub(super) async fn with_retries<T>(send: impl AsyncFn() -> Result<T, ApiError>) -> Result<T, ApiError> {
+    let has_warned = Cell::new(false);
+    let again = |error: &ApiError| {
+        if is_transient(error) && !has_warned.replace(true) {
+            output::note(format_args!("retrying for up to {RETRY_TIMEOUT}: {error}"));
+        }
+        is_transient(error)
+    };
+    WaitLimit::new(RETRY_TIMEOUT).call(send, again).await
 }

@@ -4,6 +4,7 @@ mod put;
 mod targeting;
 mod experiment;
 mod add;
+mod finished;
 mod links;
 mod merge_file;
 mod ending;
@@ -26,6 +27,7 @@ use self::delete_response::DeleteResponse;
 use self::display::{rows, sentences, storage_warning};
 use self::ending::{Archive, End};
 use self::experiment::Winner;
+use self::finished::Finished;
 use self::history::Definition;
 use self::links::Links;
 use self::put::Put;
@@ -66,6 +68,8 @@ enum CampaignVerb {
     Apply(Directory),
     /// Add users to a campaign created with --listed
     Add(Add),
+    /// Mark users as finished, so that they do not see what they completed in another tool
+    Finished(Finished),
     /// Print a survey link for each user, as CSV for a mail merge
     Links(Links),
     /// Pause a campaign, stopping all offers
@@ -150,6 +154,7 @@ impl Campaigns {
             CampaignVerb::Diff(diff) => diff.run().await,
             CampaignVerb::Apply(directory) => directory.apply().await,
             CampaignVerb::Add(add) => add.run().await,
+            CampaignVerb::Finished(finished) => finished.run().await,
             CampaignVerb::Links(links) => links.run().await,
             CampaignVerb::Answers(download) => download.answers().await,
             CampaignVerb::Responses(responses) => responses.run().await,

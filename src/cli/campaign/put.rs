@@ -38,7 +38,8 @@ pub(super) struct Put {
     draft: bool,
     #[command(flatten)]
     targeting: Targeting,
-    /// User attribute to store with each response; can be repeated or comma-separated
+    /// User attribute to store with each response, or '$event.NAME' for a property of the triggering event;
+    /// can be repeated or comma-separated
     #[arg(long, value_name = "ATTRIBUTE", value_delimiter = ',', value_parser = value_parsers::text)]
     record: Vec<String>,
     #[command(flatten)]

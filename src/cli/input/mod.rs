@@ -7,6 +7,7 @@ mod number;
 mod duration;
 mod time_syntax;
 mod time;
+mod past_time;
 #[cfg(test)]
 mod tests;
 
@@ -16,6 +17,7 @@ use std::ops::RangeInclusive;
 use clap::builder::TypedValueParser;
 
 use self::number::Decimal;
+pub(super) use self::past_time::{DateOrder, past_time};
 pub(super) use self::time::DateAs;
 use super::output;
 use crate::config::Span;

@@ -30,12 +30,28 @@ pub(in crate::cli) struct Table {
     /// The first row of each ID, in the order of the file. A row may lack cells after its ID.
     pub rows: Vec<Vec<String>>,
     pub delimiter: char,
+    /// The line of each of `rows`.
+    lines: Vec<usize>,
+    /// The later rows of IDs that occur several times.
+    repeats: Vec<Row>,
 }
 
 impl Table {
     /// Returns a table of IDs that has no rows.
     pub fn empty() -> Table {
-        Table { names: vec![ID_COLUMN_NAME.to_owned()], id_column: 0, rows: Vec::new(), delimiter: ',' }
+        Table {
+            names: vec![ID_COLUMN_NAME.to_owned()],
+            id_column: 0,
+            rows: Vec::new(),
+            delimiter: ',',
+            lines: Vec::new(),
+            repeats: Vec::new(),
+        }
+    }
+
+    /// Returns the line and the cells of every row, including those that repeat an ID.
+    pub(super) fn all_rows(&self) -> impl Iterator<Item = (usize, &Vec<String>)> {
+        self.lines.iter().copied().zip(&self.rows).chain(self.repeats.iter().map(|row| (row.line, &row.cells)))
     }
 
     pub fn ids(&self) -> Vec<String> {
@@ -64,16 +80,19 @@ pub(super) fn read(text: &str, column: Option<&str>, unclear: Option<UnclearRows
         }
     }
     let is_own = layout.header.is_some_and(|index| is_own_export(&rows[index]));
-    let mut table = Table { names: column_names(&rows, layout, &users), id_column: layout.column, rows: Vec::new(), delimiter };
+    let mut table = Table { names: column_names(&rows, layout, &users), id_column: layout.column, delimiter, ..Table::empty() };
     let mut seen = HashSet::new();
     for row in &users {
         // In our own exports, the spaces around an ID are part of it.
         let id = cells::bare(row.cells.get(layout.column).filter(|_| is_own).map_or(row.cell(layout.column), String::as_str));
         check(&id, row)?;
-        if seen.insert(id.clone()) {
-            let mut cells: Vec<String> = (0..row.cells.len().max(layout.column + 1)).map(|column| cells::bare(row.cell(column))).collect();
-            cells[layout.column] = id;
+        let mut cells: Vec<String> = (0..row.cells.len().max(layout.column + 1)).map(|column| cells::bare(row.cell(column))).collect();
+        cells[layout.column] = id.clone();
+        if seen.insert(id) {
             table.rows.push(cells);
+            table.lines.push(row.line);
+        } else {
+            table.repeats.push(Row { line: row.line, cells });
         }
     }
     let ids = table.ids();

@@ -1,4 +1,4 @@
-//! Reads the user IDs for `engage campaign add` and `links` from a plain list or a table, and asks about what is unclear.
+//! Reads user IDs from a plain list or a table, and asks about what is unclear.
 
 mod headings;
 mod cells;
@@ -6,6 +6,7 @@ mod rows;
 mod layout;
 mod classify;
 mod list;
+mod dates;
 #[cfg(test)]
 mod tests;
 
@@ -14,6 +15,7 @@ use std::io::{BufRead, IsTerminal as _};
 use anyhow::bail;
 use clap::{Args, ValueEnum};
 
+pub(super) use self::dates::DateOptions;
 pub(super) use self::list::Table;
 use self::list::UserList;
 use super::{encoding, output};
@@ -53,9 +55,7 @@ impl ListOptions {
     /// Returns the distinct users in a file, and reports what was read on stderr.
     pub(super) fn read(&self, bytes: &[u8]) -> anyhow::Result<Table> {
         let text = encoding::decode_table(bytes)?;
-        let stdin = std::io::stdin();
-        let is_interactive = stdin.is_terminal() && std::io::stderr().is_terminal();
-        let list = if is_interactive { self.clone().ask(&text, &mut stdin.lock())? } else { self.read_unattended(&text)? };
+        let list = if is_interactive() { self.clone().ask(&text, &mut std::io::stdin().lock())? } else { self.read_unattended(&text)? };
         for line in &list.report {
             output::note(format_args!("{line}"));
         }
@@ -91,6 +91,10 @@ impl ListOptions {
             }
         }
     }
+}
+
+fn is_interactive() -> bool {
+    std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
 }
 
 fn prompt<T>(question: &str, answers: &mut impl BufRead, validate: impl Fn(&str) -> Result<T, String>) -> anyhow::Result<T> {

@@ -8,6 +8,7 @@ mod campaign_files;
 mod archive;
 mod targeting;
 mod inputs;
+mod finished;
 mod server_errors;
 mod first_start;
 mod log_collector;
