@@ -75,8 +75,9 @@ fn window_counts_from_the_first_import_and_follows_edits() {
     put(&mut harness, every(3 * HOUR));
     assert_eq!(harness.attach("phone"), NO_OFFER);
     assert!(harness.advance(HOUR - 1).is_empty());
-    assert_eq!(harness.advance(1), [OFFER]);
-    let passed = Mark(Some(LedgerTime(harness.now - 4 * HOUR)));
+    assert_eq!(harness.advance(1), [format!("{OFFER} of 2")]);
+    harness.advance(1);
+    let passed = Mark(Some(LedgerTime(harness.now - 3 * HOUR)));
     assert_eq!(import(&mut harness, passed), (Changed, Vec::new()));
 }
 
