@@ -96,6 +96,22 @@ test("the renderer finds the channel of each kind of host, and has no network or
   assert.doesNotMatch(HTML, /\b(fetch|WebSocket|XMLHttpRequest|sendBeacon|localStorage|sessionStorage|indexedDB|cookie)\b/);
 });
 
+test("text_scale enlarges all text up to twice its size, and a rating still fits a small phone", async () => {
+  const host = await load({ width: 320, height: 568 });
+  await host.offer(SURVEY);
+  const fontSizes = () => host.page.locator(".panel :is(h2, span, button)").evaluateAll((all) => all.map((one) => parseFloat(getComputedStyle(one).fontSize)));
+  const normal = await fontSizes();
+  for (const [text_scale, factor] of [[0.8, 1], [3.5, 2]]) {
+    await host.send({ type: "configure", text_scale });
+    assert.deepEqual(await fontSizes(), normal.map((size) => size * factor));
+  }
+  await host.fit();
+  await shot(host.page, "webview-large-text");
+  assert.ok(await host.page.locator(".body, .scale span").evaluateAll((all) => all.every((one) => one.scrollWidth <= one.clientWidth)));
+  await host.rate(10);
+  assert.ok(await isFullyVisible(host.page.getByRole("button", { name: "Send" })));
+});
+
 test("the guard against a double tap stays under the finger when the WebView changes its height", async () => {
   const host = await load();
   const { page } = host;

@@ -11,6 +11,11 @@ import type { Options } from "./types.ts";
 
 export const DEVICE_KEY = "engage:device";
 
+export interface SessionOptions extends Options {
+  /** Holds the events until a token names the user. The React Native SDK sets it, because it knows the user sooner. */
+  readonly earlyEventsKey?: string | undefined;
+}
+
 export interface Session {
   userId: string | undefined;
   bearer: string;
@@ -30,7 +35,7 @@ export interface Session {
 
 /** `restore` gets the stored acks and dismissals, the stored events, and the events' keys. */
 export function createSession(
-  options: Options,
+  options: SessionOptions,
   random: () => number,
   store: Kept,
   { ownId, lead, tell }: DeviceEvents,
@@ -41,6 +46,8 @@ export function createSession(
   let unloads = 0;
   /** Read once, so that a later storage failure cannot change the device ID. */
   let browserIds: Promise<string[]> | undefined;
+  const earlyKey = options.earlyEventsKey;
+  const earlyRead = earlyKey && store.readLists([earlyKey]).then((events) => restore([], events, [earlyKey]));
 
   /** Returns the generated IDs, the one to use first. A page that could not read one store left its own in the other. */
   const readBrowserIds = async (): Promise<string[]> => {
@@ -59,11 +66,12 @@ export function createSession(
     session.deviceId = fixed ?? (await ownId(ids[0] as string));
     // Tabs that are separate devices share these keys, so that a new tab sends what a killed tab left.
     const keysOf = (prefix: string): string[] => ids.map((id) => prefix + [session.userId, id].join("\n"));
-    const [words, events] = await Promise.all([store.readLists(keysOf(KEPT)), store.readLists(keysOf(EVENTS_KEY))]);
+    const [words, events] = await Promise.all([store.readLists(keysOf(KEPT)), store.readLists(keysOf(EVENTS_KEY)), earlyRead]);
     // The tab gave up the lead during a slow read, so it must neither write nor connect.
     if (unloads > startedAt) return new Promise(() => {});
     session.outboxKeys = keysOf(KEPT);
     restore(words, events, keysOf(EVENTS_KEY));
+    if (earlyKey) store.setItem(earlyKey, "[]");
     return gather();
   };
 

@@ -12,8 +12,8 @@ rmSync("dist", { recursive: true, force: true });
 copyFileSync("../../LICENSE", "LICENSE");
 
 await build({
-  entryPoints: ["src/index.ts"],
-  outfile: "dist/index.js",
+  entryPoints: ["src/index.ts", "src/mock.ts"],
+  outdir: "dist",
   bundle: true,
   format: "cjs",
   target: "es2020",

@@ -3,10 +3,12 @@
  */
 import { createContext, type ReactNode, useCallback, useEffect, useMemo, useRef } from "react";
 import { AppState, Platform } from "react-native";
-import { EngageProvider as ClientProvider } from "../../js/src/hooks.ts";
+import { EngageProvider as ClientProvider, type PersonOptions } from "../../js/src/hooks.ts";
+import type { SessionOptions } from "../../js/src/session.ts";
 import type { EngageError, Environment, Options, Store } from "../../js/src/types.ts";
 import { useClient } from "../../js/src/use-client.ts";
 import { reportConnectionErrors } from "./connection-errors.ts";
+import { type Drafts, useDrafts } from "./drafts.ts";
 import { followLifecycle } from "./lifecycle.ts";
 import { belongsOn, showOnlyFor } from "./screens.ts";
 import { adaptStore, type MmkvStore } from "./storage.ts";
@@ -14,7 +16,7 @@ import { adaptStore, type MmkvStore } from "./storage.ts";
 export interface EngageProviderProps extends Pick<Options, "url" | "token" | "getToken" | "device" | "when"> {
   /** Your app's ID for the signed-in user. Changing it creates a new client. With `null`, nothing connects. */
   readonly user: string | null;
-  /** AsyncStorage or an MMKV instance. It holds the device ID and each user's unconfirmed answers and events. */
+  /** AsyncStorage or an MMKV instance. It holds the device ID, the drafts of surveys, and each user's unconfirmed answers and events. */
   readonly storage: Store | MmkvStore;
   /** Sent as `app_version`, for an engagement's `show_on` condition. */
   readonly appVersion?: string | undefined;
@@ -30,6 +32,7 @@ export interface EngageProviderProps extends Pick<Options, "url" | "token" | "ge
 interface ProviderState {
   readonly screen: string | undefined;
   readonly report: (error: EngageError) => void;
+  readonly drafts?: Drafts;
 }
 
 const warn = (error: EngageError): void => console.warn(`engage: ${error.message} (${error.code})`);
@@ -39,15 +42,18 @@ export const ProviderContext = createContext<ProviderState>({ screen: undefined,
 /** Connects the signed-in user, and provides the client to `EngageViews` and the hooks. */
 export function EngageProvider(props: EngageProviderProps): ReactNode {
   const { storage, appVersion, context, screen, when, onError = warn, children, ...options } = props;
-  const engage = useClient({
+  const store = adaptStore(storage);
+  const clientOptions: PersonOptions & SessionOptions = {
     ...options,
-    storage: adaptStore(storage),
+    storage: store,
+    earlyEventsKey: options.user ? `engage:early-events:${options.user}` : undefined,
     context: { platform: Platform.OS, ...(appVersion && { app_version: appVersion }), ...context },
     // React Native's fetch cannot stream.
     transport: "websocket",
     environment: { appState: AppState as Environment["appState"] },
     when: (delivery) => belongsOn(delivery, screen) && (when?.(delivery) ?? true),
-  });
+  };
+  const engage = useClient(clientOptions);
 
   const latestOnError = useRef(onError);
   useEffect(() => {
@@ -62,7 +68,8 @@ export function EngageProvider(props: EngageProviderProps): ReactNode {
     return engage.on("update", () => showOnlyFor(engage, screen));
   }, [engage, screen]);
 
-  const state = useMemo(() => ({ screen, report }), [screen, report]);
+  const drafts = useDrafts(engage, options.user, store, report);
+  const state = useMemo(() => ({ screen, report, drafts }), [screen, report, drafts]);
   return (
     <ClientProvider engage={engage}>
       <ProviderContext.Provider value={state}>{children}</ProviderContext.Provider>

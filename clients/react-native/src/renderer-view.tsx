@@ -2,12 +2,13 @@
  * Hosts the WebView renderer for one view: lays it out, relays bridge messages, and replaces a WebView that has died.
  */
 import { type ReactNode, useCallback, useContext, useEffect, useRef, useState } from "react";
-import { AccessibilityInfo, BackHandler, Keyboard, KeyboardAvoidingView, Linking, StyleSheet, useColorScheme, View } from "react-native";
+import { AccessibilityInfo, BackHandler, KeyboardAvoidingView, Linking, Platform, StyleSheet, useColorScheme, useWindowDimensions, View } from "react-native";
 import { initialWindowMetrics, SafeAreaInsetsContext } from "react-native-safe-area-context";
 import { WebView } from "react-native-webview";
 import { failure } from "../../js/src/error.ts";
 import type { Configure, HostMessage, RendererMessage, ViewEvent } from "../../js/src/webview/bridge.ts";
 import html from "../../webview/engage-webview.html";
+import { useKeyboardOwner } from "./keyboard.ts";
 import { ProviderContext } from "./provider.tsx";
 import type { OpenView } from "./view-queue.ts";
 
@@ -25,26 +26,16 @@ export interface RendererOptions {
   readonly colorScheme?: "light" | "dark" | undefined;
   /** The views' CSS custom properties, such as `{ "--engage-accent": "#0a7" }`. */
   readonly cssProperties?: Readonly<Record<`--engage-${string}`, string>> | undefined;
+  /** The space to leave free at the bottom of the screen, such as a tab bar's height. It includes the safe-area inset. */
+  readonly bottomOffset?: number | undefined;
   /** Opens a link. Defaults to `Linking.openURL`, which cannot open relative links such as `/settings`. */
   readonly onOpenUrl?: ((url: string) => unknown) | undefined;
 }
 
 type Size = Extract<ViewEvent, { type: "size" }>;
 
-function useIsKeyboardOpen(): boolean {
-  const [isOpen, setIsOpen] = useState(false);
-  useEffect(() => {
-    const shown = Keyboard.addListener("keyboardDidShow", () => setIsOpen(true));
-    const hidden = Keyboard.addListener("keyboardDidHide", () => setIsOpen(false));
-    return () => {
-      shown.remove();
-      hidden.remove();
-    };
-  }, []);
-  return isOpen;
-}
-
-export function RendererView({ view, language, colorScheme, cssProperties, onOpenUrl }: RendererOptions & { readonly view: OpenView }): ReactNode {
+export function RendererView(props: RendererOptions & { readonly view: OpenView }): ReactNode {
+  const { view, language, colorScheme, cssProperties, bottomOffset = 0, onOpenUrl } = props;
   const { report } = useContext(ProviderContext);
   const webView = useRef<WebView>(null);
   const failures = useRef(0);
@@ -75,13 +66,18 @@ export function RendererView({ view, language, colorScheme, cssProperties, onOpe
 
   const systemScheme = useColorScheme();
   const insets = useContext(SafeAreaInsetsContext) ?? initialWindowMetrics?.insets ?? NO_INSETS;
-  const isKeyboardOpen = useIsKeyboardOpen();
+  const { fontScale } = useWindowDimensions();
+  const keyboardOwner = useKeyboardOwner();
+  const slot = size?.slot;
+  const offset = keyboardOwner || slot === "center" || !(bottomOffset > 0) ? 0 : bottomOffset;
   // As text, so that equal settings are not sent again.
   const settings = JSON.stringify({
     type: "configure",
     language,
     color_scheme: colorScheme ?? (systemScheme === "dark" ? "dark" : "light"),
-    insets: { ...insets, bottom: isKeyboardOpen ? 0 : insets.bottom },
+    insets: { ...insets, bottom: keyboardOwner ? 0 : Math.max(0, insets.bottom - offset) },
+    // Android's WebView applies the system's text size itself.
+    text_scale: Platform.OS === "ios" ? fontScale : 1,
     link_schemes: view.linkSchemes,
     style: cssProperties ?? {},
   } satisfies Configure);
@@ -146,16 +142,18 @@ export function RendererView({ view, language, colorScheme, cssProperties, onOpe
     }
   };
 
-  // Except for a modal, the WebView is only as large as the view, so that touches beside it reach the app.
-  const slot = size?.slot;
   const isAtBottom = slot === "bottom" || slot === "corner";
-  const frame = !size || slot === "center" ? styles.fill : [styles.fitted, slot === "corner" && styles.corner, { height: size.height }];
+  // Above the keyboard, the view would cover the app's field. It cannot stay below it, because Android may shrink the window.
+  const isHidden = isAtBottom && keyboardOwner === "app";
+  // Except for a modal, the WebView is only as large as the view, so that touches beside it reach the app.
+  const frame = !size || slot === "center" ? styles.fill : [styles.fitted, slot === "corner" && styles.corner, { height: size.height, marginBottom: offset }];
   return (
     <KeyboardAvoidingView
       behavior="padding"
-      pointerEvents={size ? "box-none" : "none"}
+      pointerEvents={size && !isHidden ? "box-none" : "none"}
+      aria-hidden={isHidden}
       accessibilityViewIsModal={slot === "center"}
-      style={[StyleSheet.absoluteFill, isAtBottom && { justifyContent: "flex-end", paddingTop: insets.top }]}
+      style={[StyleSheet.absoluteFill, isAtBottom && { justifyContent: "flex-end", paddingTop: insets.top }, isHidden && styles.hidden]}
     >
       <View style={frame} testID="engage-view">
         <WebView
@@ -188,5 +186,6 @@ const styles = StyleSheet.create({
   fill: { flex: 1 },
   fitted: { flexShrink: 1, width: "100%" },
   corner: { alignSelf: "center", maxWidth: 480 },
+  hidden: { opacity: 0 },
   transparent: { backgroundColor: "transparent" },
 });

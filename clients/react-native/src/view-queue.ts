@@ -5,22 +5,18 @@ import { AppState, Keyboard } from "react-native";
 import type { Delivery, Engage, Notice } from "../../js/src/types.ts";
 import { hasInput } from "../../js/src/ui/answers.ts";
 import { countDelay, delayLeftMs, delayMs } from "../../js/src/ui/delay.ts";
+import { openEntry, userOf } from "../../js/src/ui/draft-list.ts";
 import { asDelivery, NOTICE_WAIT_MS } from "../../js/src/ui/notice.ts";
 import { isRequestNotice, REQUEST_NOTICE_MS, requestNotice } from "../../js/src/ui/request-notice.ts";
 import { displaces, hasEnded, inTurn } from "../../js/src/ui/turns.ts";
 import { accepting, mayOpen, usesCap } from "../../js/src/view-gate.ts";
 import { type Draft, isRenderable, type ViewEvent } from "../../js/src/webview/bridge.ts";
 import { keyOf } from "../../js/src/wire.ts";
+import type { Drafts } from "./drafts.ts";
 import { belongsOn } from "./screens.ts";
-
-/** The most surveys whose unsent input is kept. */
-const DRAFTS_MAX = 16;
 
 /** The longest wait before a message's end is compared with the clock again. Longer timers can overflow. */
 const END_CHECK_MAX_MS = 30_000;
-
-/** Unsent input by delivery key. It belongs to the client, so it outlives the views but never reaches the next user. */
-const draftsByClient = new WeakMap<Engage, Map<string, Draft>>();
 
 export interface OpenView {
   /** Differs for every view that opens. */
@@ -44,7 +40,12 @@ export interface ViewQueue {
 let viewCount = 0;
 
 /** Calls `onChange` with the view that must be on screen. `language` returns the language that the app has chosen. */
-export function createViewQueue(engage: Engage, onChange: (view: OpenView | undefined) => void, language: () => string | undefined): ViewQueue {
+export function createViewQueue(
+  engage: Engage,
+  drafts: Drafts,
+  onChange: (view: OpenView | undefined) => void,
+  language: () => string | undefined,
+): ViewQueue {
   let screen: string | undefined;
   let current: { readonly subject: Delivery; isShown: boolean; isFinished: boolean } | undefined;
   /** The waiting notices and their deadlines. */
@@ -54,17 +55,13 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
   let isStopped = false;
   let endTimer: ReturnType<typeof setTimeout> | undefined;
   let delayTimer: ReturnType<typeof setTimeout> | undefined;
-  const drafts = draftsByClient.get(engage) ?? new Map<string, Draft>();
-  draftsByClient.set(engage, drafts);
 
-  const keepDraft = (key: string, draft: Draft): void => {
-    drafts.delete(key);
-    drafts.set(key, draft);
-    for (const oldest of [...drafts.keys()].slice(0, -DRAFTS_MAX)) drafts.delete(oldest);
+  const canOpen = (subject: Delivery): boolean => {
+    // Without a connection, another device may already have shown a delivery.
+    const isCurrent = engage.state.name === "open" || isRequestNotice(subject);
+    const interruptsTyping = Keyboard.isVisible() && !subject.requested;
+    return isCurrent && !interruptsTyping && engage.isVisible() && drafts.isLoaded();
   };
-
-  /** Without a connection, another device may already have shown a delivery. */
-  const canOpen = (subject: Delivery): boolean => (engage.state.name === "open" || isRequestNotice(subject)) && engage.isVisible();
   const candidates = (): Delivery[] =>
     [...engage.deliveries, ...notices.keys()].filter((one) => isRenderable(one.payload) && belongsOn(one, screen) && !hasEnded(engage, one));
   const waiting = (): Delivery[] =>
@@ -97,6 +94,9 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
     current = state;
     displaced.delete(subject);
     watchEnd();
+    // The keyboard would hide the view that the user has asked for.
+    if (Keyboard.isVisible()) Keyboard.dismiss();
+    const draft = openEntry(drafts.update, userOf(engage), keyOf(subject));
     const end = (method: "close" | "release"): void => {
       if (current !== state) return;
       state.isFinished = true;
@@ -109,7 +109,7 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
       key: ++viewCount,
       subject,
       linkSchemes: (engage.state.name === "open" && engage.state.linkSchemes) || [],
-      draft: () => drafts.get(keyOf(subject)),
+      draft: () => draft.read() as Draft | undefined,
       isFinished: () => state.isFinished,
       abandon: () => end(state.isFinished ? "close" : "release"),
       apply(event) {
@@ -118,15 +118,16 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
           state.isShown = true;
         } else if (event.type === "step") subject.step(event.step, event.data);
         else if (event.type === "draft") {
-          keepDraft(keyOf(subject), event.draft);
+          // A message that crosses a withdrawal must not store the draft again.
+          if (engage.deliveries.includes(subject)) draft.write(event.draft);
           if (hasInput(event.draft.input)) subject.markStarted();
         } else if (event.type === "request") void openCampaign(event.campaign);
         else if (event.type === "closed") end("close");
         else if (event.type === "complete" || event.type === "dismiss") {
           state.isFinished = true;
-          const removeDraft = (): boolean => drafts.delete(keyOf(subject));
-          // A snoozed survey returns with its draft. The client reports a rejection itself.
-          void subject[event.type](event.data).then(({ settled }) => settled && removeDraft(), removeDraft);
+          void subject[event.type](event.data);
+          // A dismissed survey keeps its draft until it settles, because it may only be snoozed.
+          if (event.type === "complete") draft.write();
         }
       },
     });
@@ -146,8 +147,8 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
     // A delivery that `when` holds back must not block its group. `look` offers it again.
     for (const subject of waiting()) if (!notices.has(subject) && !mayOpen(engage, subject, update)) subject.release();
     watchDelays();
-    // Only a requested view may replace a thank-you message, or cover the field in which the user is typing.
-    const isBusy = current?.isFinished || Keyboard.isVisible();
+    // Only a requested view may replace a thank-you message.
+    const isBusy = current?.isFinished;
     const order = inTurn(candidates());
     const ready = waiting().filter((one) => canOpen(one) && !delayLeftMs(one) && (one.requested || !isBusy) && mayOpen(engage, one, update));
     const fitting = order.filter((one) => ready.includes(one) && (!current || current.isFinished || displaces(order, one, current.subject)));
@@ -176,7 +177,8 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
     update();
   };
 
-  const keyboard = Keyboard.addListener("keyboardDidHide", update);
+  if (!drafts.isLoaded()) void drafts.loaded.then(update);
+  const keyboard = [Keyboard.addListener("keyboardDidShow", update), Keyboard.addListener("keyboardDidHide", update)];
   const appState = AppState.addEventListener("change", update);
   const watchGrants = (delivery: Delivery): void => void delivery.on("resume", update);
   engage.deliveries.forEach(watchGrants);
@@ -189,8 +191,7 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
     },
     stop() {
       isStopped = true;
-      keyboard.remove();
-      appState.remove();
+      for (const subscription of [...keyboard, appState]) subscription.remove();
       clearTimeout(endTimer);
       clearTimeout(delayTimer);
       for (const one of candidates()) countDelay(one, true, false);

@@ -2,6 +2,7 @@
  * The component that shows banners, toasts, modals and surveys above the app.
  */
 import { type ReactNode, useContext, useEffect, useRef, useState } from "react";
+import { Platform } from "react-native";
 import { useEngage } from "../../js/src/hooks.ts";
 import { ProviderContext } from "./provider.tsx";
 import { type RendererOptions, RendererView } from "./renderer-view.tsx";
@@ -12,7 +13,7 @@ export type EngageViewsProps = RendererOptions;
 /** Shows one view at a time, highest priority first. Render it last in the app's root, so that it covers the screen. */
 export function EngageViews(props: EngageViewsProps): ReactNode {
   const engage = useEngage();
-  const { screen } = useContext(ProviderContext);
+  const { screen, drafts } = useContext(ProviderContext);
   const [queue, setQueue] = useState<ViewQueue>();
   const [view, setView] = useState<OpenView>();
   const language = useRef(props.language);
@@ -20,11 +21,13 @@ export function EngageViews(props: EngageViewsProps): ReactNode {
     language.current = props.language;
   });
   useEffect(() => {
-    const created = createViewQueue(engage, setView, () => language.current);
+    // In a web build, react-native-webview only draws an error message.
+    if (!drafts || Platform.OS === "web") return undefined;
+    const created = createViewQueue(engage, drafts, setView, () => language.current);
     setQueue(created);
     engage.look();
     return created.stop;
-  }, [engage]);
+  }, [engage, drafts]);
   useEffect(() => queue?.setScreen(screen), [queue, screen]);
   return view ? <RendererView key={view.key} view={view} {...props} /> : null;
 }

@@ -42,6 +42,17 @@ test("the example and the documented code have correct types, without the DOM's"
   assert.equal(spawnSync(process.execPath, [require.resolve("typescript/bin/tsc"), "-p", app], { encoding: "utf8" }).stdout, "");
 });
 
+test("the mock has every export, and the documented test passes without native modules", () => {
+  const [, documented] = /```jsx\n([\s\S]*?)```/.exec(readFileSync(`${root}../../docs/guides/testing.md`, "utf8"));
+  writeFileSync(`${app}/documented.test.js`, documented);
+  writeFileSync(`${app}/jest.config.json`, JSON.stringify({ preset: "@react-native/jest-preset", testTimeout: 600_000 }));
+  const jest = spawnSync(process.execPath, [require.resolve("jest/bin/jest"), "--no-watchman"], { cwd: app, encoding: "utf8" });
+  assert.equal(jest.status, 0, jest.stderr);
+
+  const [, exported] = /__export\(index_exports, \{([^}]+)/.exec(readFileSync(`${installed}/dist/index.js`, "utf8"));
+  assert.deepEqual(Object.keys(require(`${installed}/mock`)).sort(), ["engage", ...exported.match(/\w+(?=:)/g)].sort());
+});
+
 for (const platform of ["android", "ios"]) {
   test(`Metro and Hermes compile the example for ${platform}`, async () => {
     const { getDefaultConfig, mergeConfig } = require("@react-native/metro-config");

@@ -1,11 +1,11 @@
 // The built SDK on React Native's own components, with the renderer in Chromium and a real node.
 
 import NetInfo from "@react-native-community/netinfo";
-import { AppState, BackHandler, DeviceEventEmitter, Linking, StyleSheet } from "react-native";
+import { AppState, BackHandler, DeviceEventEmitter, Dimensions, Keyboard, KeyboardAvoidingView, Linking, Platform, StyleSheet, TextInput } from "react-native";
 import { SafeAreaInsetsContext } from "react-native-safe-area-context";
 import { create } from "react-test-renderer";
 import { EngageProvider, EngageViews, useDeliveries, useEngage } from "../dist/index.js";
-import { chromium } from "./chromium-webview.js";
+import { chromium, WebView } from "./chromium-webview.js";
 
 jest.mock("@react-native-community/netinfo", () => ({ listeners: new Set(), addEventListener: jest.fn() }));
 jest.mock("react-native-safe-area-context", () => ({ SafeAreaInsetsContext: require("react").createContext(null) }));
@@ -31,6 +31,7 @@ let node;
 let proxy;
 let app;
 let userCount = 0;
+let focusOwner;
 const appStateListeners = new Set();
 
 beforeAll(async () => {
@@ -48,6 +49,8 @@ beforeAll(async () => {
     listener({ type: "wifi", isConnected: true });
     return subscribe(NetInfo.listeners, listener);
   });
+  TextInput.State = { currentlyFocusedInput: () => (focusOwner === "app" ? {} : null) };
+  Keyboard.dismiss = () => setKeyboard(null);
   node = await startNode({ settings: { "views.link_schemes": "acme", "limits.heartbeat": "5m" } });
   chromium.browser = await load("playwright-core").chromium.launch({ executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium" });
 });
@@ -59,6 +62,8 @@ afterAll(async () => {
 
 beforeEach(async () => {
   AppState.currentState = "active";
+  Platform.OS = "android";
+  setKeyboard(null);
   chromium.isCrashing = false;
   proxy = await startFaultProxy(node.url);
   app = new App(`user-${++userCount}`);
@@ -79,6 +84,12 @@ function setAppState(state) {
 
 function changeNetwork(type) {
   for (const listener of NetInfo.listeners) listener({ type, isConnected: type !== "none" });
+}
+
+/** Opens the keyboard for a field of the "app" or the "view", or closes it. */
+function setKeyboard(owner) {
+  focusOwner = owner;
+  DeviceEventEmitter.emit(owner ? "keyboardDidShow" : "keyboardDidHide", { endCoordinates: { screenX: 0, screenY: 500, width: 390, height: 344 } });
 }
 
 /** Returns whether the SDK handled the button. */
@@ -150,6 +161,16 @@ class App {
   /** The style of the WebView's container. */
   frame() {
     return StyleSheet.flatten(this.root.root.findByProps({ testID: "engage-view" }).props.style);
+  }
+
+  isViewHidden() {
+    const { style, pointerEvents } = this.root.root.findByType(KeyboardAvoidingView).props;
+    return StyleSheet.flatten(style).opacity === 0 && pointerEvents === "none";
+  }
+
+  /** Returns the keys whose value contains this text. */
+  keysWith(text) {
+    return [...this.stored].filter(([, value]) => value.includes(text)).map(([key]) => key);
   }
 
   /** Creates a campaign for this app's user, with the user's ID. */
@@ -297,6 +318,69 @@ test("offline answers are stored for their user before they are sent, and arrive
   await app.stop();
   app.render({ user: app.user });
   expect((await app.waitForDelivery("completed")).data.reason).toBe("In a tunnel");
+});
+
+test("events of offline starts are kept for their user, whose token has another subject", async () => {
+  await app.putCampaign({ payload: banner("Well done") }, { trigger: { event: "workout" } });
+  for (const event of ["workout", "stretch"]) {
+    app.render({ user: "local", getToken: () => Promise.reject(new Error("offline")) });
+    await app.waitForState("waiting");
+    app.engage.track(event);
+    await until("the stored event", () => app.keysWith(event).length);
+    await app.stop();
+  }
+  app.errors = app.errors.filter((code) => code !== "no_token");
+
+  app.render({ user: "colleague", getToken: () => token(`${app.user}-colleague`) });
+  await app.waitForState("open");
+  await app.engage.track("other");
+  expect(app.keysWith("workout")).toEqual(["engage:early-events:local"]);
+  app.render({ user: "local", getToken: () => token(app.user, { tags: { user: app.user } }) });
+  await app.showing("Well done");
+  await until("the events are removed", () => !app.keysWith("workout").length && !app.keysWith("stretch").length);
+});
+
+async function typeDraft() {
+  await app.putCampaign({ payload: SURVEY });
+  app.render();
+  await (await answerScore()).getByRole("textbox").fill("Half a sent");
+  await until("the stored draft", () => app.keysWith("Half a sent").length);
+}
+
+test("typed text survives a restart that begins without a user and reads its storage slowly", async () => {
+  await typeDraft();
+  await app.stop();
+  const { promise, resolve } = Promise.withResolvers();
+  const getItem = jest.fn((key) => (key === "engage:drafts" ? promise : Promise.resolve()).then(() => app.stored.get(key)));
+  app.render({ user: null, storage: { getItem, setItem: app.storage.set } });
+  await until("the first read", () => getItem.mock.calls.length);
+  app.render({ user: app.user });
+  await until("the offer", () => app.deliveries.length);
+  expect(chromium.mounted.size).toBe(0);
+  resolve();
+  await tap(await app.showing("Why?"), "Send");
+  expect((await app.waitForDelivery("completed")).data).toMatchObject({ score: 9, reason: "Half a sent" });
+  await until("the text is removed", () => !app.keysWith("Half a sent").length);
+});
+
+test.each([
+  ["a sign-out", () => app.render({ user: null })],
+  ["a start as another user", () => app.stop().then(() => app.render({ user: `${app.user}-colleague` }))],
+  ["a withdrawal", () => node.api.withdraw(app.user, app.user)],
+  ["an erasure", () => node.api.call("DELETE", `/v1/users/${app.user}`)],
+  [
+    "a day",
+    async () => {
+      await app.stop();
+      const [entry] = JSON.parse(app.stored.get("engage:drafts"));
+      app.stored.set("engage:drafts", JSON.stringify([{ ...entry, savedAt: Date.now() - 24 * 3600_000 }]));
+      app.render({ user: null });
+    },
+  ],
+])("a stored draft is removed after %s", async (_, act) => {
+  await typeDraft();
+  await act();
+  await until("the draft is removed", () => !app.keysWith("Half a sent").length);
 });
 
 test("views follow the screen, one at a time, and tours are never shown", async () => {
@@ -472,19 +556,69 @@ test("links open with a scheme that the operator allows, and relative links go t
 });
 
 test("no view opens while the app's keyboard is open, and a survey's own keyboard removes the bottom inset", async () => {
-  const keyboard = (name) => DeviceEventEmitter.emit(name, { endCoordinates: { screenX: 0, screenY: 500, width: 390, height: 344 } });
   app.render();
   await app.waitForState("open");
-  keyboard("keyboardDidShow");
+  setKeyboard("app");
   await app.putCampaign({ payload: SURVEY });
   await until("the offer", () => app.deliveries.length === 1);
   expect(chromium.mounted.size).toBe(0);
-  keyboard("keyboardDidHide");
+  setKeyboard(null);
   await app.waitForDelivery("shown");
   const { height } = app.frame();
-  keyboard("keyboardDidShow");
+  setKeyboard("view");
   await until("the view is shorter by the inset", () => app.frame().height === height - 34);
-  keyboard("keyboardDidHide");
+});
+
+test("a survey stays above a tab bar, and hides while the user types in the app", async () => {
+  await app.putCampaign({ payload: SURVEY });
+  app.render();
+  await app.waitForDelivery("shown");
+  const { height } = app.frame();
+  app.render({ views: { bottomOffset: 83 } });
+  await until("the offset replaces the inset", () => app.frame().marginBottom === 83 && app.frame().height === height - 34);
+  setKeyboard("app");
+  await until("the view is hidden", () => app.isViewHidden());
+  setKeyboard(null);
+  await until("the view is back", () => !app.isViewHidden());
+  setKeyboard("view");
+  await until("the view is on the keyboard", () => app.frame().marginBottom === 0);
+  expect(app.isViewHidden()).toBe(false);
+  focusOwner = "app";
+  await until("the view is hidden without a keyboard event", () => app.isViewHidden());
+});
+
+test("a loading view gives way to the app's keyboard, but a requested one closes it", async () => {
+  await app.putCampaign({ payload: SURVEY }, { on_request: "repeat", automatic: false });
+  await app.publish("hello", { kind: "toast", title: "Hello" });
+  const { promise, resolve } = Promise.withResolvers();
+  const mount = jest.spyOn(WebView.prototype, "load").mockImplementationOnce(async () => resolve());
+  app.render();
+  await promise;
+  mount.mockRestore();
+  setKeyboard("app");
+  await app.showingNothing();
+  expect(await app.engage.request(app.user)).toBe("offered");
+  await app.showing("Would you recommend us?");
+  expect(Keyboard.isVisible()).toBe(false);
+  expect((await node.api.delivery(app.user, "hello")).state).toBe("offered");
+});
+
+test.each([["ios", "25.5px"], ["android", "17px"]])("on %s, a font scale of 1.5 sets a title of %s", async (platform, size) => {
+  Platform.OS = platform;
+  Dimensions.set({ window: { ...Dimensions.get("window"), fontScale: 1.5 } });
+  await app.putCampaign({ payload: SURVEY });
+  app.render();
+  const page = await app.showing("Would you recommend us?");
+  expect(await page.getByRole("heading").evaluate((title) => getComputedStyle(title).fontSize)).toBe(size);
+});
+
+test("a web build shows no view, and its hooks work", async () => {
+  Platform.OS = "web";
+  await app.publish("hello", banner("Hello"));
+  app.render();
+  await until("the offer", () => app.deliveries?.length);
+  await app.engage.track("loaded");
+  expect(app.root.toJSON()).toBeNull();
 });
 
 test("a button opens a campaign on any screen, and a request replaces the thank-you message", async () => {

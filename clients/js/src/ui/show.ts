@@ -90,6 +90,10 @@ function lazy<T>(compute: () => T): () => T {
 
 /** Draws what `engage` is offered, until it is stopped. */
 export function show(engage: Engage, options: ShowOptions = {}): { stop(): void } {
+  if (!document.adoptedStyleSheets) {
+    console.warn("engage: the views are off, because adoptedStyleSheets is missing, as in jsdom or an old browser");
+    return { stop() {} };
+  }
   const { lang, path = () => location.pathname, navigate } = options;
   const items = new Map<Delivery, Item>();
   const page = document.documentElement;

@@ -27,6 +27,7 @@ export interface Configure {
   readonly language?: string | undefined;
   readonly color_scheme?: "light" | "dark" | undefined;
   readonly insets?: Readonly<Partial<Record<"top" | "right" | "bottom" | "left", number>>> | undefined;
+  readonly text_scale?: number | undefined;
   readonly link_schemes?: readonly string[] | undefined;
   /** CSS custom properties, such as `--engage-accent`. */
   readonly style?: Readonly<Record<string, string>> | undefined;

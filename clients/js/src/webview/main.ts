@@ -7,7 +7,7 @@ import { slotOf } from "../ui/payload.ts";
 import { keyOf } from "../wire.ts";
 import { BRIDGE_VERSION, type Configure, type HostMessage, isRenderable, type Offer, type RendererMessage } from "./bridge.ts";
 import { type OpenView, openView } from "./open-view.ts";
-import { adaptStyles, setColorScheme } from "./styles.ts";
+import { adaptStyles, setColorScheme, setTextScale } from "./styles.ts";
 
 interface Channel {
   postMessage(text: string): void;
@@ -34,6 +34,7 @@ function post(message: RendererMessage): void {
 function configure(settings: Configure): void {
   const { documentElement, body } = document;
   if (settings.color_scheme) setColorScheme(settings.color_scheme);
+  if (settings.text_scale) setTextScale(settings.text_scale);
   for (const side of settings.insets ? (["top", "right", "bottom", "left"] as const) : []) {
     documentElement.style.setProperty(`--inset-${side}`, `${Number(settings.insets?.[side]) || 0}px`);
   }

@@ -1,12 +1,15 @@
 /**
- * Adapts the views' styles to a WebView: touch targets of 44 px, the host's insets and colour scheme, and a viewport
- * that may be no taller than the view.
+ * Adapts the views' styles to a WebView: touch targets of 44 px, the host's insets, colour scheme and text size, and a
+ * viewport that may be no taller than the view.
  */
 import type { Slot } from "../ui/payload.ts";
 import { sheet } from "../ui/styles.ts";
 
 /** The space around a floating panel. It also holds the panel's shadow, which the WebView would clip. */
 const GAP_PX = 8;
+
+/** The numbers of a rating scale no longer fit their buttons above this factor. */
+const TEXT_SCALE_MAX = 2;
 
 const CSS = `
 .panel {
@@ -70,13 +73,19 @@ export function adaptStyles(): void {
   // In a short viewport, the web views scroll their buttons too. Here the buttons must stay above the keyboard.
   const shortViewportRule = mediaRule("max-height");
   if (shortViewportRule) shortViewportRule.media.mediaText = "not all";
-  styles.replaceSync([...styles.cssRules].map((rule) => rule.cssText).join("\n") + CSS);
+  const rules = [...styles.cssRules].map((rule) => rule.cssText).join("\n");
+  styles.replaceSync(rules.replace(/(font-size: |font: 400 )(\d+px)/g, "$1calc($2 * var(--text-scale, 1))") + CSS);
   darkRule = mediaRule("prefers-color-scheme");
 }
 
 /** Overrides the system's colour scheme, which an app does not always follow. */
 export function setColorScheme(scheme: "light" | "dark"): void {
   if (darkRule) darkRule.media.mediaText = scheme === "dark" ? "all" : "not all";
+}
+
+/** Enlarges all text. It never shrinks, because iOS zooms into a field whose text is below 16 px. */
+export function setTextScale(scale: number): void {
+  document.documentElement.style.setProperty("--text-scale", `${scale > 1 ? Math.min(scale, TEXT_SCALE_MAX) : 1}`);
 }
 
 /** Returns the viewport height at which the panel does not need to scroll. */
