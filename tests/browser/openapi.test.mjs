@@ -66,6 +66,7 @@ const GOOD = {
   "POST /v1/campaigns/{id}/launch": {},
   "POST /v1/campaigns/{id}/links": { body: { users: ["ann"] } },
   "POST /v1/campaigns/{id}/users": { body: { users: ["ann"] } },
+  "POST /v1/campaigns/{id}/finished": { body: { users: ["ann"] } },
   "GET /v1/campaigns/{id}/definition": {},
   "GET /v1/campaigns/{id}/revisions": {},
   "GET /v1/campaigns/{id}/answers": {},
@@ -271,12 +272,14 @@ test("what is told of campaigns is as described", async () => {
   await ask(put, { id: "nps", body: wanted, headers: csv }, 415);
   await ask(put, { id: "nps", body: wanted, headers: { "if-none-match": "*" } }, 412);
   await ask(put, { id: "nps", body: wanted, query: "?dry_run=true" }, 200);
-  const name = "POST /v1/campaigns/{id}/users";
-  await ask(name, { id: "nps", body: { users: ["gil", "gil"] } }, 200);
-  await ask(name, { id: "nps", body: { users: 5 } }, 400);
-  await ask(name, { id: "nobody", body: { users: ["gil"] } }, 404);
-  await ask(name, { id: "nps", body: { users: [large] } }, 413);
-  await ask(name, { id: "nps", body: { users: [] }, headers: csv }, 415);
+  const listRoutes = ["POST /v1/campaigns/{id}/users", "POST /v1/campaigns/{id}/finished"];
+  for (const route of listRoutes) {
+    await ask(route, { id: "nps", body: { users: ["gil", "gil"] } }, 200);
+    await ask(route, { id: "nps", body: { users: 5 } }, 400);
+    await ask(route, { id: "nobody", body: { users: ["gil"] } }, 404);
+    await ask(route, { id: "nps", body: { users: [large] } }, 413);
+    await ask(route, { id: "nps", body: { users: [] }, headers: csv }, 415);
+  }
   await ask("GET /v1/campaigns", {}, 200);
   await ask("GET /v1/campaigns", { query: "?archived=maybe" }, 400);
   for (const route of ["GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions", "GET /v1/campaigns/{id}/answers", "GET /v1/campaigns/{id}/responses", "GET /v1/campaigns/{id}/summary", "GET /v1/campaigns/{id}/experiment", "GET /v1/campaigns/{id}/assignments"]) {
@@ -307,7 +310,7 @@ test("what is told of campaigns is as described", async () => {
   await ask("DELETE /v1/campaigns/{id}", { id: "nobody" }, 404);
   await ask("DELETE /v1/campaigns/{id}", { id: "%00" }, 400);
   await ask(pause, { id: "nps", body: { paused: true } }, 409);
-  await ask(name, { id: "nps", body: { users: ["gil"] } }, 409);
+  for (const route of listRoutes) await ask(route, { id: "nps", body: { users: ["gil"] } }, 409);
   const signOut = "POST /v1/users/{user}/sign-out";
   await ask(signOut, { user: "gil", body: {} }, 200);
   await ask(signOut, { user: "gil", body: { before: "now" } }, 400);
