@@ -350,6 +350,9 @@ async function typeDraft() {
 test("typed text survives a restart that begins without a user and reads its storage slowly", async () => {
   await typeDraft();
   await app.stop();
+  // The store's last wait for a read never ends, so the offer may take any time.
+  const { setTimeout } = globalThis;
+  globalThis.setTimeout = (action, ms, ...args) => setTimeout(ms === 8000 ? () => {} : action, ms, ...args);
   const { promise, resolve } = Promise.withResolvers();
   const getItem = jest.fn((key) => (key === "engage:drafts" ? promise : Promise.resolve()).then(() => app.stored.get(key)));
   app.render({ user: null, storage: { getItem, setItem: app.storage.set } });
@@ -357,6 +360,7 @@ test("typed text survives a restart that begins without a user and reads its sto
   app.render({ user: app.user });
   await until("the offer", () => app.deliveries.length);
   expect(chromium.mounted.size).toBe(0);
+  globalThis.setTimeout = setTimeout;
   resolve();
   await tap(await app.showing("Why?"), "Send");
   expect((await app.waitForDelivery("completed")).data).toMatchObject({ score: 9, reason: "Half a sent" });
