@@ -42,12 +42,13 @@ export function observe(engage) {
 /** Runs commands until stdin closes. `app` has `extensions`, `signIn`, `setWhen`, `background` and `foreground`. */
 export async function serve(app) {
   for await (const line of createInterface(process.stdin)) {
-    const { command, id, ids, step, data, url, user, token_file, storage } = JSON.parse(line);
+    const { command, id, ids, step, data, name, properties, url, user, token_file, storage } = JSON.parse(line);
     const delivery = deliveries.get(id);
     if (command === "sign_in") await app.signIn({ url, user, getToken: () => readFileSync(token_file, "utf8"), storage: fileStore(storage) });
     else if (command === "ack") delivery.step(step, data);
     else if (command === "dismiss") delivery.dismiss(data);
     else if (command === "request") client.request(id).then((result) => emit("requested", { id, result }), report);
+    else if (command === "track") client.track(name, properties);
     else if (command === "start") delivery.markStarted();
     else if (command === "close_view") delivery.close();
     else if (command === "hold_back") await app.setWhen((one) => !ids.includes(one.id));

@@ -469,6 +469,47 @@ describe("client protocol", { concurrency: 6 }, () => {
     await device.expectShow(s.survey);
   });
 
+  extensionScenario("events", "C40: an offline event survives a kill, and stays with its user", async (s, device) => {
+    await s.putSurvey({}, { trigger: { event: "checkout", match: { total: 80 } } });
+    await device.goOffline();
+    await device.run("track", { name: "checkout", properties: { total: 80 } });
+    await device.kill();
+    device.proxy.set("none");
+    await s.signIn(`${s.user}-colleague`);
+    await device.waitForState("open");
+    await s.restart();
+    await device.expectShow(s.survey);
+    assert.ok(!(await s.server.api.delivery(`${s.user}-colleague`, s.survey)), "the colleague got the survey");
+  });
+
+  extensionScenario("events", "C40, C41: a burst of events arrives after a dead connection", async (s, device) => {
+    await s.putSurvey({}, { trigger: { event: "scroll", count: 100 } });
+    device.proxy.set("half-open");
+    await Promise.all(Array.from({ length: 100 }, () => device.run("track", { name: "scroll" })));
+    await device.goOffline();
+    device.proxy.set("none");
+    await device.expectShow(s.survey);
+  });
+
+  extensionScenario("deferral", "C36 to C39: a deferred delivery frees its group, and waits for its grant", async (s, device) => {
+    await device.run("hold_back", { ids: [s.survey] });
+    await s.putSurvey({ group: "prompts" });
+    await s.waitForDelivery("offered");
+    await s.server.api.publish(s.user, { id: "tip", payload: {}, group: "prompts", settle_on: "completed" });
+    await device.expectShow("tip");
+    await device.run("ack", { id: "tip", step: 0 });
+    await s.waitForDelivery("shown", "tip");
+    // The request to resume is lost with this connection.
+    device.proxy.set("half-open");
+    await device.run("hold_back", { ids: [] });
+    await device.run("ack", { id: "tip", step: 1 });
+    await device.run("close_view", { id: "tip" });
+    await device.goOffline();
+    assert.equal(device.log.filter((line) => line.includes('"show"')).length, 1, "the survey did not wait for its grant");
+    device.proxy.set("none");
+    await device.expectShow(s.survey);
+  });
+
   scenario("C30: a replaced client stops", async (s, device) => {
     await s.openSurvey();
     device.log.length = 0;

@@ -7,7 +7,7 @@ let engage;
 let when = () => true;
 
 await serve({
-  extensions: ["notices", "hold_back", "quotas", "requests"],
+  extensions: ["notices", "hold_back", "quotas", "requests", "events", "deferral"],
   async signIn({ url, getToken, storage }) {
     await engage?.close();
     engage = connect({ url, getToken, storage, when: (delivery) => when(delivery) });

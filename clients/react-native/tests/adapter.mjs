@@ -60,7 +60,7 @@ function render(changes) {
 }
 
 await serve({
-  extensions: ["notices", "hold_back", "errors", "requests"],
+  extensions: ["notices", "hold_back", "errors", "requests", "events", "deferral"],
   signIn: (options) => render({ ...options, onError: report }),
   setWhen: (when) => render({ when }),
   background: () => setAppState("background"),
