@@ -38,6 +38,8 @@ export interface Offer extends Pick<OfferMessage, "type" | "step" | "steps" | "s
   readonly draft?: Draft | undefined;
   /** Whether the host sends `saved` after `complete`. The survey then waits for it before it thanks the user. */
   readonly reports_saved?: boolean | undefined;
+  /** Replaces the payload with a toast that tells the user why a requested campaign does not open. */
+  readonly request_result?: "completed" | "unavailable" | undefined;
 }
 
 export type HostMessage =

@@ -4,6 +4,7 @@
 import { linkSchemes } from "../ui/dom.ts";
 import { isolateViews } from "../ui/events.ts";
 import { slotOf } from "../ui/payload.ts";
+import { requestNotice } from "../ui/request-notice.ts";
 import { keyOf } from "../wire.ts";
 import { BRIDGE_VERSION, type Configure, type HostMessage, isRenderable, type Offer, type RendererMessage } from "./bridge.ts";
 import { type OpenView, openView } from "./open-view.ts";
@@ -80,7 +81,8 @@ function handle(message: HostMessage): void {
       configure(message);
       break;
     case "offer":
-      open(message);
+      if (message.request_result) open({ ...message, payload: requestNotice(message.request_result, [language || navigator.languages].flat()).payload });
+      else open(message);
       break;
     case "update":
       if (!view || view.isFinished()) break;
