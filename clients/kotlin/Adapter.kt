@@ -19,10 +19,12 @@ private class FileStore(private val folder: String) : Store {
     }
 }
 
-private fun emit(event: String, fields: JSONObject = JSONObject()) = println(JSONObject(fields.toString()).put("event", event))
+private fun emit(event: String, fields: JSONObject = JSONObject()) =
+    println(JSONObject(fields.toString()).put("event", event))
 
-private class Adapter(private val tokenFile: String) : App {
+private open class Adapter(private val tokenFile: String) : App {
     val offers = ConcurrentHashMap<String, JSONObject>()
+
     @Volatile var heldBack = listOf<String>()
     override fun token() = File(tokenFile).readText()
     override fun canShow(offer: JSONObject) = offer.getString("id") !in heldBack
@@ -33,10 +35,21 @@ private class Adapter(private val tokenFile: String) : App {
     override fun change(offer: JSONObject, message: JSONObject) = emit("update", offer)
     override fun hide(offer: JSONObject) = emit("hide", offer)
     override fun stateChanged(state: State) = emit("state", JSONObject().put("state", state.name.lowercase()))
-    override fun error(code: String, message: String) = emit("error", JSONObject().put("code", code).put("message", message))
+    override fun error(code: String, message: String) =
+        emit("error", JSONObject().put("code", code).put("message", message))
 }
 
-fun main() {
+private class ExtendedAdapter(tokenFile: String) :
+    Adapter(tokenFile),
+    ExtendedApp {
+    override fun notice(notice: JSONObject) = emit("notice", notice.pick("id", "payload"))
+}
+
+/** With the argument `basic`, the app is a plain [App]. */
+fun main(args: Array<String>) {
+    val isBasic = "basic" in args
+    val extensions = mutableListOf("hold_back", "errors", "requests", "events")
+    if (!isBasic) extensions += listOf("notices", "quotas", "deferral")
     var client: EngageClient? = null
     var adapter = Adapter("")
     for (line in generateSequence(::readLine)) {
@@ -44,7 +57,8 @@ fun main() {
         val name = command.getString("command")
         if (name == "sign_in") {
             client?.close()?.get()
-            adapter = Adapter(command.getString("token_file"))
+            val tokenFile = command.getString("token_file")
+            adapter = if (isBasic) Adapter(tokenFile) else ExtendedAdapter(tokenFile)
             val (url, user, storage) = listOf("url", "user", "storage").map(command::getString)
             client = EngageClient(url, user, JSONObject().put("platform", "android"), FileStore(storage), adapter)
         }
@@ -56,13 +70,20 @@ fun main() {
             "ack" -> current.ack(offer(), command.getInt("step"), command.opt("data"))
             "dismiss" -> current.dismiss(offer(), command.opt("data"))
             "close_view" -> current.finish(offer())
+            "start" -> current.markStarted(offer())
+            "track" -> current.track(command.getString("name"), command.optJSONObject("properties"))
+            "request" -> {
+                val result = current.request(command.getString("id"))
+                result.thenAccept { emit("requested", command.pick("id").put("result", it.name.lowercase())) }
+                null
+            }
             "hold_back" -> {
-                adapter.heldBack = command.getJSONArray("ids").let { ids -> List(ids.length(), ids::getString) }
+                adapter.heldBack = command.getJSONArray("ids").itemsOf()
                 current.look()
             }
             else -> error("unknown command $name")
-        }.get()
-        emit("done", JSONObject().put("extensions", JSONArray(listOf("hold_back", "errors"))))
+        }?.get()
+        emit("done", JSONObject().put("extensions", JSONArray(extensions)))
     }
     exitProcess(0)
 }

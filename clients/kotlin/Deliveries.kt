@@ -1,0 +1,118 @@
+package engage
+
+import org.json.JSONObject
+
+private val SETTLED_STATES = setOf("completed", "dismissed", "expired", "withdrawn", "dropped")
+
+/** An offer with all later updates and steps. */
+internal class Delivery(val offer: JSONObject) {
+    val key: String = offer.key
+    val arrivedAt: Long = System.currentTimeMillis()
+
+    /** The monotonic time of the user's latest request for the delivery. */
+    var requestedAtNs: Long? = null
+    var isStarted = false
+
+    /** The server has withdrawn the delivery, but its user may finish it (C45). */
+    var isWithdrawn = false
+
+    val isRequested: Boolean get() = requestedAtNs != null
+    val priority: Int get() = offer.optInt("priority")
+    val hasProgress: Boolean get() = offer.step > 1 || offer.data != null
+
+    fun markRequested() {
+        requestedAtNs = System.nanoTime()
+        offer.put("requested", true)
+    }
+}
+
+/** The deliveries that the device holds. The server's `max_in_flight` limits their number. */
+internal class Deliveries(
+    private val outbox: Outbox,
+    private val deferrals: Deferrals,
+    private val listener: Session.Listener,
+) {
+    private val held = LinkedHashMap<String, Delivery>()
+    private val settled = LinkedHashSet<String>()
+
+    operator fun get(key: String): Delivery? = held[key]
+
+    fun unfinished(): List<Delivery> = held.values.filterNot { outbox.finishes(it.offer) }
+
+    /** Returns a hello's `open`. After an expired lease, the first delivery of each group takes the group's turn. */
+    fun openKeys(): List<JSONObject> = held.values.filterNot { it.isWithdrawn }
+        .sortedWith(compareBy({ it.key in deferrals }, { !it.isRequested }))
+        .map { it.offer.pick("id", "window", "revision") }
+
+    fun defer(delivery: Delivery) {
+        if (held[delivery.key] === delivery && !delivery.isWithdrawn) deferrals.set(delivery.offer, true)
+    }
+
+    /** Ends a deferral. Returns whether the delivery may be shown now (C38). */
+    fun resume(delivery: Delivery): Boolean {
+        deferrals.set(delivery.offer, false)
+        return delivery.key !in deferrals || delivery.offer.opt("resume") != "after_grant"
+    }
+
+    fun hold(offer: JSONObject) { // C10, C11
+        if (offer.key in settled) return
+        outbox.ackOf(offer.key)?.let { offer.advance(it.step, it.data) }
+        val delivery = held.getOrPut(offer.key) { Delivery(offer) }
+        if (offer.optBoolean("requested")) delivery.markRequested()
+        if (delivery.offer === offer) return
+        delivery.isWithdrawn = false
+        deferrals.resend(offer.key)
+        change(JSONObject(offer.toString()).put("type", "update"))
+        change(JSONObject(offer.toString()).put("type", "progress").put("step", offer.step - 1))
+    }
+
+    fun change(message: JSONObject) { // C14
+        val delivery = held[message.key] ?: return
+        val offer = delivery.offer
+        if (message["type"] == "update") {
+            if (message.optLong("revision") <= offer.optLong("revision")) return
+            offer.put("payload", message["payload"]).put("revision", message["revision"])
+            if (offer.has("resume")) offer.put("resume", "after_grant") // C38
+        } else {
+            if (message.step < offer.step - 1) return
+            offer.advance(message.step, message.data)
+        }
+        listener.changed(delivery, message)
+    }
+
+    fun markRequested(id: String) { // C49
+        for (delivery in held.values) if (delivery.offer["id"] == id) delivery.markRequested()
+    }
+
+    fun withdraw(message: JSONObject) { // C15, C45
+        val started = held[message.key]?.takeIf { it.isStarted && listener.isExtended }
+        if (started != null && message.optBoolean("may_finish")) {
+            started.isWithdrawn = true
+            return deferrals.remove(message.key)
+        }
+        remove(message.key)
+        listener.hide(message.key)
+        if (message.opt("reason") != "moved") listener.settled(message.key, isConfirmed = false)
+    }
+
+    fun confirm(confirm: JSONObject, isDismissal: Boolean) { // C19
+        val isSettled = confirm["state"] in SETTLED_STATES
+        // An ack ends a deferral at the server (C37).
+        if (isSettled || isDismissal) remove(confirm.key) else deferrals.resend(confirm.key)
+        if (!isSettled) return
+        settled.add(confirm.key)
+        if (settled.size > KEYS_MAX) settled.remove(settled.first())
+        if (!confirm.getBoolean("yours")) listener.hide(confirm.key)
+        listener.settled(confirm.key, isConfirmed = true)
+    }
+
+    fun clear() {
+        held.keys.toList().forEach(::remove)
+        settled.clear()
+    }
+
+    private fun remove(key: String) {
+        held.remove(key)
+        deferrals.remove(key)
+    }
+}

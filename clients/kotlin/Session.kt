@@ -1,0 +1,191 @@
+// Comments such as "C4" in this folder name the rules of docs/reference/client-protocol.md.
+package engage
+
+import org.json.JSONArray
+import org.json.JSONObject
+import java.util.UUID
+
+private const val NOTICE_REPEAT_MS = 60_000
+
+/** One user's side of the protocol. Call it only on the worker's thread. */
+internal class Session(
+    url: String,
+    user: String,
+    private val context: JSONObject,
+    store: Store,
+    private val worker: Worker,
+    val listener: Listener,
+) {
+    /** Chooses and shows the views. */
+    interface Listener {
+        /** False for a plain [App], which keeps the behaviour of the basic profile. */
+        val isExtended: Boolean
+
+        fun token(): String?
+
+        fun stateChanged(state: State)
+
+        /** Called after each frame, because other deliveries may be ready. */
+        fun update()
+
+        fun changed(delivery: Delivery, message: JSONObject)
+
+        fun hide(key: String)
+
+        fun notice(notice: JSONObject)
+
+        /** `isConfirmed` is false if a withdrawal reported the final state. */
+        fun settled(key: String, isConfirmed: Boolean) {}
+
+        /** The user was signed out or erased. */
+        fun userLeft()
+    }
+
+    private val device = store.get("engage:device") ?: createDevice(store)
+    private val connection = Connection(url, worker, this)
+    private val outbox = Outbox(store, user, worker.report)
+    private val events = Events(store, user, connection, outbox::nextRef, worker.report)
+    private val deferrals = Deferrals(connection, outbox)
+    val requests = Requests(worker, connection, outbox)
+    val deliveries = Deliveries(outbox, deferrals, listener)
+
+    /** The arrival times of recent notices, by a hash of their ID and payload. */
+    private val notices = LinkedHashMap<UUID, Long>()
+    private var helloEntries = listOf<JSONObject>()
+    private var isInBackground = true
+
+    @Volatile var linkSchemes = JSONArray()
+        private set
+    val state: State get() = connection.state
+    val awaitsResponse: Boolean get() = outbox.entries.isNotEmpty() || events.awaitsResponse || requests.awaitsResponse
+
+    fun foreground() { // C24, C26
+        isInBackground = false
+        connection.reconnect()
+    }
+
+    fun background() { // C25
+        isInBackground = true
+        connection.disconnect(State.OFFLINE)
+        post()
+    }
+
+    fun close() {
+        connection.disconnect(State.CLOSED)
+        post()
+    }
+
+    /** Stores and sends an ack or a dismiss. Returns whether it was stored. */
+    fun record(offer: JSONObject, type: String, step: Int, data: Any?, revision: Any?): Boolean {
+        val entry = outbox.add(offer, type, step, data, revision) ?: return false
+        // The key may have been withdrawn and offered again since its view opened.
+        val held = deliveries[offer.key]
+        if (type == "ack") for (one in setOfNotNull(offer, held?.offer)) one.advance(step, data)
+        if (held?.hasProgress == true) held.isStarted = true
+        val isStored = outbox.save()
+        if (isInBackground) post() else connection.send(entry)
+        return isStored
+    }
+
+    fun track(event: String, properties: JSONObject?) {
+        if (state == State.CLOSED) return worker.report("closed", "track: the client has closed")
+        events.add(event, properties)
+        if (isInBackground && "post" !in connection.timers) connection.timers.set("post", 1000, ::post)
+    }
+
+    fun seen(notice: JSONObject): Unit = connection.send(notice.pick("id").put("type", "seen")) // C34
+
+    fun post() {
+        val messages = (outbox.entries + events.batch()).fitting()
+        if (messages.isEmpty()) return
+        // Acks stay in the outbox until the next hello, so that they still apply to its offers.
+        connection.post(jsonOf("device" to device, "messages" to JSONArray(messages))) { events.respond(it) }
+    }
+
+    fun hello(): JSONObject { // C8
+        val (acks, dismissals) = outbox.entries.fitting().partition { it["type"] == "ack" }
+        helloEntries = acks + dismissals
+        fun withoutRefs(entries: List<JSONObject>): JSONArray =
+            JSONArray(entries.map { it.pick("id", "window", "revision", "step", "data") })
+        return jsonOf(
+            "type" to "hello",
+            "device" to device,
+            "context" to context,
+            "defer" to listener.isExtended,
+            "open" to JSONArray(deliveries.openKeys()),
+            "acks" to withoutRefs(acks),
+            "dismissals" to withoutRefs(dismissals),
+        )
+    }
+
+    fun receive(message: JSONObject) {
+        when (message["type"]) {
+            "welcome" -> welcome(message)
+            "offer" -> deliveries.hold(message)
+            "update", "progress" -> deliveries.change(message)
+            "withdraw" -> deliveries.withdraw(message)
+            "grant" -> deferrals.grant(message)
+            "notice" -> if (isNew(message)) listener.notice(message)
+            "tracked" -> events.respond(message)
+            "confirm" -> applyResponse(message)
+            "error" -> if (!events.respond(message) && !requests.respond(message)) applyResponse(message)
+            "requested" -> if (requests.respond(message) && message["result"] == "offered") {
+                deliveries.markRequested(message.getString("id"))
+            }
+        }
+    }
+
+    fun finishFrame() {
+        listener.update()
+        deferrals.flush()
+        events.flush()
+        requests.flush()
+    }
+
+    fun stateChanged(state: State) {
+        if (state == State.CLOSED) requests.close()
+        listener.stateChanged(state)
+    }
+
+    fun clearUser() {
+        deliveries.clear()
+        listener.userLeft()
+    }
+
+    private fun createDevice(store: Store): String { // C1
+        val device = UUID.randomUUID().toString()
+        runCatching { store.put("engage:device", device) }
+            .onFailure { if (listener.isExtended) worker.report("storage", it.toString()) else throw it }
+        return device
+    }
+
+    private fun welcome(message: JSONObject) { // C9
+        linkSchemes = message.optJSONArray("link_schemes") ?: JSONArray()
+        val responses = listOf("acks", "dismissals").flatMap { message.optJSONArray(it).itemsOf<JSONObject>() }
+        responses.zip(helloEntries) { response, entry -> applyResponse(response.put("ref", entry["ref"])) }
+        outbox.entries.forEach(connection::send)
+        deferrals.resendAll()
+        events.resendAll()
+        requests.welcome(message)
+    }
+
+    private fun applyResponse(response: JSONObject) { // C18, C20
+        val entry = outbox.entries.find { it.getInt("ref") == response.optInt("ref") }
+        if (response["type"] == "confirm") {
+            deliveries.confirm(response, isDismissal = entry?.get("type") == "dismiss")
+        } else if (response.optBoolean("retry")) {
+            return connection.timers.set("resend", retryDelayMs()) { outbox.entries.forEach(connection::send) }
+        } else {
+            worker.report(response.getString("code"), response.getString("message"))
+        }
+        entry?.let(outbox::remove)
+    }
+
+    private fun isNew(notice: JSONObject): Boolean { // C42
+        val now = System.currentTimeMillis()
+        notices.values.removeAll { now - it !in 0 until NOTICE_REPEAT_MS }
+        if (notices.size > KEYS_MAX) notices.remove(notices.keys.first())
+        val hash = UUID.nameUUIDFromBytes(notice.pick("id", "payload").toString().toByteArray())
+        return notices.putIfAbsent(hash, now) == null
+    }
+}
