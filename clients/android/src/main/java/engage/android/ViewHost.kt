@@ -1,0 +1,160 @@
+package engage.android
+
+import android.app.Activity
+import android.app.Application
+import android.content.Intent
+import android.net.Uri
+import org.json.JSONArray
+import org.json.JSONObject
+
+/** The number of WebViews that may fail in a row, without any input from the user, before their view is abandoned. */
+private const val FAILURES_MAX = 3
+
+/** The view that must be on screen. It outlives its WebViews and their Activities. */
+internal interface OpenView {
+    val user: String
+    val closesKeyboard: Boolean
+    val linkSchemes: JSONArray
+
+    /** Applies a message from the renderer. */
+    fun receive(message: JSONObject)
+
+    /** Closes the view without an ack, and reports the cause. */
+    fun fail(code: String, cause: String)
+}
+
+internal data class Options(
+    val activityFilter: Engage.ActivityFilter? = null,
+    val linkHandler: Engage.LinkHandler? = null,
+    val language: String? = null,
+    val isDark: Boolean? = null,
+    val style: Map<String, String> = emptyMap(),
+    val bottomOffsetDp: Int = 0,
+)
+
+/** Keeps the open view in the current Activity. Only `show` and `send` may be called outside the main thread. */
+internal class ViewHost(
+    private val application: Application,
+    private val main: MainThread,
+    private val onScene: (Scene) -> Unit,
+) {
+    private val activities = Activities { main.guard(::refresh) }
+    private var options = Options()
+    private var user: String? = null
+    private var screen = ""
+    private var scene = Scene()
+    private var view: OpenView? = null
+    private var overlay: Overlay? = null
+    private var failures = 0
+
+    fun start(): Unit = application.registerActivityLifecycleCallbacks(activities)
+
+    fun stop() {
+        application.unregisterActivityLifecycleCallbacks(activities)
+        activities.clear()
+        refresh()
+    }
+
+    /** Removes another user's view immediately, even if the library's thread is busy. */
+    fun setUser(next: String?) {
+        user = next
+        if (view?.user != next) view = null
+        refresh()
+    }
+
+    fun setScreen(next: String) {
+        screen = next
+        refresh()
+    }
+
+    fun configure(change: Options.() -> Options) {
+        options = options.change()
+        refresh()
+    }
+
+    fun show(next: OpenView?): Unit = main.post {
+        view = next?.takeIf { it.user == user }
+        failures = 0
+        refresh()
+    }
+
+    fun send(target: OpenView, message: String): Unit =
+        main.post { overlay?.takeIf { it.view === target }?.renderer?.send(message) }
+
+    private fun refresh() {
+        val activity = activities.latest
+        if (overlay?.activity !== activity || overlay?.view !== view) removeOverlay()
+        val next = observe(activity)
+        if (next != scene) onScene(next)
+        scene = next
+        val canOpen = overlay == null && scene.isFocused && !scene.isExcluded
+        if (canOpen && activity != null) view?.let { open(it, activity) }
+        overlay?.update(options)
+    }
+
+    private fun observe(activity: Activity?): Scene {
+        if (activity == null) return Scene(screen, activities.isInForeground, scene.isExcluded)
+        return Scene(
+            screen,
+            activities.isInForeground,
+            isExcluded = runCatching { options.activityFilter?.allows(activity) == false }
+                .onFailure { if (!scene.isExcluded) main.report("internal", "the activity filter failed: $it") }
+                .getOrDefault(true),
+            isResumed = activities.isResumed,
+            isFocused = activities.isResumed && activity.hasWindowFocus(),
+            isKeyboardOpen = edgesOf(activity.window.decorView).isKeyboardOpen,
+        )
+    }
+
+    private fun open(view: OpenView, activity: Activity) {
+        val renderer = runCatching {
+            Renderer(activity, main, ::restart) { from, message -> receive(view, from, message) }
+        }
+            .getOrElse { return abandon("no_webview", it.message ?: it.toString()) }
+        overlay = Overlay(activity, view, renderer)
+        overlay?.attach()
+    }
+
+    private fun receive(view: OpenView, renderer: Renderer, message: JSONObject) {
+        val overlay = overlay?.takeIf { it.renderer === renderer }
+        when (message["type"]) {
+            "error" -> main.report("renderer", message.getString("message"))
+            "open_url" -> overlay?.let { openUrl(it.activity, message.getString("url")) }
+            "ready", "size", "shown" -> if (overlay != null) {
+                overlay.receive(message)
+                overlay.update(options)
+                view.receive(message)
+            }
+            // An answer still counts if its WebView was just removed.
+            else -> {
+                if (message["type"] == "draft") failures = 0
+                view.receive(message)
+            }
+        }
+    }
+
+    private fun restart(cause: String) {
+        removeOverlay()
+        if (++failures >= FAILURES_MAX) abandon("renderer", cause) else main.post(::refresh)
+    }
+
+    private fun abandon(code: String, cause: String) {
+        view?.fail(code, cause)
+        view = null
+    }
+
+    private fun removeOverlay() {
+        val removed = overlay
+        overlay = null
+        removed?.detach()
+    }
+
+    private fun openUrl(activity: Activity, url: String) {
+        runCatching {
+            if (options.linkHandler?.open(activity, url) == true) return
+            val uri = Uri.parse(url.trim()).normalizeScheme()
+            require(uri.isAbsolute && !url.startsWith("/")) { "the link is relative; hint: call setLinkHandler" }
+            activity.startActivity(Intent(Intent.ACTION_VIEW, uri))
+        }.onFailure { main.report("open_url", "cannot open $url: ${it.message}") }
+    }
+}

@@ -1,0 +1,92 @@
+// Decides where a view belongs, how long it waits, and which one goes first. The rules are those of React Native.
+package engage.android
+
+import engage.Delivery
+import engage.itemsOf
+import org.json.JSONObject
+import java.net.URLDecoder
+
+private const val DELAY_MAX_SECONDS = 3600.0
+private val KINDS = setOf("banner", "toast", "modal", "survey")
+
+/** Percent-escapes, except those of the characters that delimit a URL's parts. */
+private val ESCAPES = Regex("(%(?!2[346bcf]|3[abdf]|40)[0-9a-f]{2})+", RegexOption.IGNORE_CASE)
+
+/** The state of the app's interface. */
+internal data class Scene(
+    val screen: String = "",
+    val isInForeground: Boolean = false,
+    /** Whether the latest Activity is one that shows no views. */
+    val isExcluded: Boolean = false,
+    val isResumed: Boolean = false,
+    val isFocused: Boolean = false,
+    val isKeyboardOpen: Boolean = false,
+)
+
+internal val Delivery.payload: JSONObject get() = offer.optJSONObject("payload") ?: JSONObject()
+internal val Delivery.kind: String get() = payload.optString("kind")
+internal val Delivery.isNotice: Boolean get() = offer["window"] == ""
+
+/** Whether the user who requested the delivery, or the colleague who sent it as a test, is waiting for it. */
+private val Delivery.isAwaited: Boolean get() = isRequested || offer.optBoolean("test")
+
+/** A view that the user has started never waits. */
+internal val Delivery.delayMs: Long
+    get() {
+        val seconds = (payload.opt("delay") as? Number)?.takeUnless { isAwaited || hasProgress } ?: 0
+        return (seconds.toDouble().coerceIn(0.0, DELAY_MAX_SECONDS) * 1000).toLong()
+    }
+
+internal val Delivery.endsAt: Long
+    get() = if (offer.isNull("ends_in_ms")) Long.MAX_VALUE else arrivedAt + offer.getLong("ends_in_ms")
+
+/** The latest request comes first, then the latest test, and then the highest priority. */
+internal val VIEW_ORDER: Comparator<Delivery> = compareByDescending(Delivery::requestedAtNs)
+    .thenByDescending { if (it.isAwaited) it.arrivedAt else 0L }
+    .thenByDescending(Delivery::priority)
+
+internal fun Delivery.displaces(other: Delivery): Boolean =
+    VIEW_ORDER.compare(this, other) < 0 && (isAwaited || (kind == "banner" && other.kind == "banner"))
+
+internal fun Delivery.belongsIn(scene: Scene): Boolean {
+    if (kind !in KINDS || scene.isExcluded) return false
+    val isIncluded = matchesScreen(payload.opt("where") as? String ?: "*", scene.screen)
+    val isExcepted = payload.optJSONArray("except").itemsOf<String>().any { matchesScreen(it, scene.screen) }
+    return isRequested || (isIncluded && !isExcepted)
+}
+
+/** A screen's name counts as a path, and its trailing slash is optional. */
+internal fun matchesScreen(pattern: String, screen: String): Boolean {
+    val path = decode("/" + screen.removePrefix("/")).trimEnd('/')
+    val parts = decode(pattern).split('*')
+    return matchesParts(parts, path) || matchesParts(parts, "$path/")
+}
+
+private fun decode(text: String): String = text.replace(ESCAPES) { URLDecoder.decode(it.value, "UTF-8") }
+
+/** Matches the parts between wildcards. A regular expression could backtrack for minutes. */
+private fun matchesParts(parts: List<String>, text: String): Boolean {
+    if (parts.size == 1) return text == parts.first()
+    var end = parts.first().length
+    for (part in parts.subList(1, parts.lastIndex)) {
+        val start = text.indexOf(part, end)
+        if (start < 0) return false
+        end = start + part.length
+    }
+    return text.startsWith(parts.first()) && text.drop(end).endsWith(parts.last())
+}
+
+/** Counts a payload's `delay`. It pauses with the Activity, and restarts on a screen that does not match. */
+internal class Delay {
+    private var elapsedMs = 0L
+    private var countedAtMs: Long? = null
+    private var isOver = false
+
+    /** Returns the time that is left. Call it whenever an argument changes. */
+    fun count(delayMs: Long, isMatching: Boolean, isResumed: Boolean, nowMs: Long): Long {
+        elapsedMs = if (isMatching) elapsedMs + nowMs - (countedAtMs ?: nowMs) else 0
+        countedAtMs = nowMs.takeIf { isMatching && isResumed }
+        if (isMatching && elapsedMs >= delayMs) isOver = true
+        return if (isOver) 0 else delayMs - elapsedMs
+    }
+}
