@@ -19,7 +19,7 @@ const PAGE: usize = 1_000;
 /// Waits until a confirm or the API shows every accepted delivery as settled. On timeout, returns the unsettled ones.
 pub(super) async fn until_settled(shared: &Shared, cluster: &Cluster) -> Vec<String> {
     let (api, start) = (cluster.admin(), clock::monotonic());
-    let mut open: BTreeSet<Key> = BTreeSet::new();
+    let mut open = committed_without_response(shared, &api).await;
     let mut settled: BTreeSet<Key> = BTreeSet::new();
     let mut next_entry = 0;
     loop {
@@ -51,6 +51,24 @@ pub(super) async fn until_settled(shared: &Shared, cluster: &Cluster) -> Vec<Str
         }
         pass(Duration::from_millis(50)).await;
     }
+}
+
+/// Returns the deliveries whose publisher gave up, but which exist anyway. The checker expects those to settle too.
+async fn committed_without_response(shared: &Shared, api: &Api) -> BTreeSet<Key> {
+    let mut unconfirmed = BTreeMap::new();
+    shared.history.since(0, |entry| match &entry.what {
+        Event::Publish(publish) => drop(unconfirmed.insert(publish.call, (publish.user.clone(), publish.id.clone()))),
+        Event::Published { call, status: 200 | 201, .. } => drop(unconfirmed.remove(call)),
+        _ => {}
+    });
+    let mut keys = BTreeSet::new();
+    for (user, id) in unconfirmed.values() {
+        let path = engagement(user, id);
+        let read = || async { Some(api.get(&path).await).filter(|response| matches!(response.status, 200 | 404)) };
+        let response = until("the delivery can be read", read).await;
+        keys.extend((response.status == 200).then(|| key_of(user, &response.json())));
+    }
+    keys
 }
 
 async fn state_of(api: &Api, key: &Key) -> Result<String, String> {
