@@ -5,6 +5,7 @@ import android.os.Bundle
 import android.os.Looper
 import android.view.View
 import android.widget.EditText
+import engage.messageClock
 import org.json.JSONObject
 import org.junit.After
 import org.junit.Assert.assertEquals
@@ -63,6 +64,7 @@ abstract class Phone {
         ChromiumWebView.version = 105
         ChromiumWebView.isHanging = false
         SystemBars.isKeyboardOpen = false
+        messageClock = { 0 }
         fault("none")
     }
 

@@ -3,6 +3,7 @@ package engage.android
 import android.content.Intent
 import android.os.Looper
 import engage.RequestResult
+import engage.messageClock
 import org.junit.Assert.assertEquals
 import org.junit.Assert.assertTrue
 import org.junit.Test
@@ -156,6 +157,8 @@ class ViewsTest : Phone() {
         waitForText("Ask")
         tap("Yes")
         waitForText("Das ist gerade nicht verfügbar.")
+        messageClock = { 10_000 }
+        engage.look()
         waitForNoView()
         putCampaign(
             "payload: {kind: modal, title: Feedback, where: '/Elsewhere'}",

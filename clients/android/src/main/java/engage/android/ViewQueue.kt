@@ -9,6 +9,7 @@ import engage.Timers
 import engage.Worker
 import engage.data
 import engage.jsonOf
+import engage.messageClock
 import engage.pick
 import engage.step
 import org.json.JSONArray
@@ -112,7 +113,7 @@ internal class ViewQueue(
     override fun update() {
         if (session.state == State.CLOSED) return
         drafts.expire()
-        val now = System.currentTimeMillis()
+        val now = messageClock()
         kept.removeAll { isStale(it, now) }
         if (current?.mayStay() == false) current = null
         timers.cancelAll()
