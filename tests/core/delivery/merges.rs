@@ -3,7 +3,7 @@
 use crate::campaign::campaigns::{nps, put};
 use crate::formats::snapshots::{restored, snapshot_chunks};
 use crate::harness::*;
-use crate::random::properties::{run, run_with, settings, steps};
+use crate::random::properties::{Step, run, run_with, settings, steps};
 use crate::seeded::seeded;
 use engage::ledger::campaign::{CampaignSpec, Change};
 use engage::ledger::merge::MergeStep;
@@ -379,6 +379,16 @@ fn campaign_offers_wait_for_a_merge_in_progress() {
     step(&mut target, ("ann", "anon"), MergeStep::Begin);
     target.attach("phone");
     assert_eq!(target.advance(target.ledger.settings().lease.0), ["phone: offer nps #1 step 1/3"]);
+}
+
+#[test]
+fn user_with_a_moved_response_is_freed_with_its_campaign() {
+    let (user, device, id) = (1, 0, 7);
+    let for_everyone = Step::Campaign { id, kind: 2 << 12 };
+    let mut world = run(&[for_everyone, Step::Attach { user, device, kind: 1 }, Step::Ack { user, device, id, step: 1 }]);
+    world.merge(|_| {});
+    world.end_all();
+    assert_eq!(world.ledger.counts().users, 0);
 }
 
 proptest! {

@@ -477,6 +477,13 @@ impl World {
         }
         // Group history, sign-outs and merged IDs are retained for 90 days.
         self.advance(91 * 24 * 3_600_000);
+        // The former key of a response that a merge has moved stays until the node removes the deleted campaign.
+        if self.has_merged {
+            for view in self.ledger.campaigns(&CampaignFilter::All) {
+                self.apply(Command::DropCampaign { id: view.campaign.id().clone(), number: view.campaign.number });
+            }
+            self.advance(CLEANUP_MS);
+        }
         assert_eq!(self.ledger.counts().users, 0);
         let outcomes = self.ledger.outcomes();
         let published = outcomes.total(OutcomeKind::Published);

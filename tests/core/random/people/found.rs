@@ -13,10 +13,11 @@ const ANONYMOUS_ASKS: Event = Request { screen: Screen::Phone, campaign: 0, is_a
 const SAME_WINDOW: &[Event] = &[ANN_ASKS, Do(Dismiss, 0), ANONYMOUS_ASKS, Do(Dismiss, 0), Event::Edit(Edit::Again, 0)];
 
 fn play(kind: Kind, on_request: OnRequest, parts: &[&[Event]]) {
-    let plans = [
-        Plan { kind, on_request: Some(on_request), traits: vec![Trait::Remember] },
-        Plan { kind: Kind::Checklist, on_request: None, traits: vec![Trait::Manual] },
-    ];
+    play_plan(Plan { kind, on_request: Some(on_request), traits: vec![Trait::Remember] }, parts);
+}
+
+fn play_plan(plan: Plan, parts: &[&[Event]]) {
+    let plans = [plan, Plan { kind: Kind::Checklist, on_request: None, traits: vec![Trait::Manual] }];
     let story =
         Story { plans, events: parts.concat(), is_visitor: false, has_two_shards: true, begins_with_rules_9: false, max_in_flight: 16 };
     world::play(&story).unwrap_or_else(|failure| panic!("{failure}"));
@@ -54,4 +55,10 @@ fn follow_up_sees_a_rating_despite_the_dismissals_of_a_merged_id() {
 fn deleted_ticks_of_a_merged_id_do_not_return() {
     let attempt = [Do(Answer, 0), Do(Dismiss, 0)];
     play(Kind::Checklist, OnRequest::Repeat, &[&[ANONYMOUS_ASKS], &attempt, &[ANN_ASKS], &attempt, &[SignIn, Event::Delete(1)]]);
+}
+
+#[test]
+fn import_lasts_through_a_launch_that_asks_again() {
+    let import = Event::Import { campaign: 0, is_anonymous: false, is_undo: false };
+    play_plan(Plan { kind: Kind::Survey, on_request: None, traits: vec![Trait::Draft] }, &[&[import, Event::Edit(Edit::Again, 0)]]);
 }

@@ -550,7 +550,8 @@ impl World<'_> {
         if withdraws {
             self.histories.iter_mut().for_each(|histories| histories[campaign].expire());
         }
-        if edit == Edit::Again {
+        // A launch begins no new round, so a draft's imports last.
+        if edit == Edit::Again && !self.campaigns[campaign].plan.has(Trait::Draft) {
             self.histories.iter_mut().for_each(|histories| histories[campaign].begin_round(&plan));
         }
         let changed = &mut self.campaigns[campaign];
