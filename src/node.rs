@@ -26,7 +26,7 @@
 //! | User actors, rate limit buckets | One per active user | Inactivity |
 //! | Metric series of nodes, webhooks and readers | One set per name ever used | A restart. Until then, a removed node's series are hidden, and those of deleted webhooks and readers are 0. |
 //!
-//! A reply between nodes is limited to 4 MiB, so campaign definitions, revisions and responses are read in pages.
+//! A reply between nodes is limited to 5 MiB, so campaign definitions, revisions and responses are read in pages.
 
 mod concurrent_start;
 pub mod backup;
