@@ -9,7 +9,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 CACHE = (ROOT / os.environ.get("CARGO_TARGET_DIR", "target")).resolve() / "deploy"
 # The release from which the tests upgrade.
-RELEASED = "5274d2f"
+RELEASED = "df277f4"
 
 
 def current_binary() -> Path:
