@@ -50,6 +50,7 @@ class DialogActivity : FormActivity() {
 abstract class Phone {
     val user = "user-${UUID.randomUUID()}"
     val application = RuntimeEnvironment.getApplication()!!
+    val startedAt = System.currentTimeMillis()
     val errors = mutableListOf<String>()
     var getToken: (String) -> String? = { Harness.call("token", it, user) as String }
     lateinit var engage: Engage
@@ -64,7 +65,7 @@ abstract class Phone {
         ChromiumWebView.version = 105
         ChromiumWebView.isHanging = false
         SystemBars.isKeyboardOpen = false
-        messageClock = { 0 }
+        messageClock = { startedAt }
         fault("none")
     }
 

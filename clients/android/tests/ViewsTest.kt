@@ -157,7 +157,7 @@ class ViewsTest : Phone() {
         waitForText("Ask")
         tap("Yes")
         waitForText("Das ist gerade nicht verfügbar.")
-        messageClock = { 10_000 }
+        messageClock = { startedAt + 10_000 }
         engage.look()
         waitForNoView()
         putCampaign(
