@@ -219,6 +219,7 @@ pub trait Read: Send + Sync {
     fn common_version(&self) -> Version {
         Version::NEWEST
     }
+
     /// Answers one query. Callers use the typed methods below, because another node may lower a query's `limit`.
     async fn query(&self, query: &Query) -> Result<Answer, ReadError>;
 

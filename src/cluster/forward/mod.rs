@@ -191,7 +191,7 @@ impl Router {
     }
 
     /// Routes the commands of one shard in one request, without following merges. Those that fail are retried together,
-    /// so that they keep their order.
+    /// so that they keep their order among themselves.
     async fn call_together(&self, shard: ShardId, commands: &[Command]) -> Vec<Result<Applied, CallError>> {
         let mut results = vec![Err(CallError::Unavailable); commands.len()];
         let mut open: Vec<usize> = (0..commands.len()).collect();

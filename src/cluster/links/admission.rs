@@ -172,7 +172,7 @@ impl Admission {
 
     /// Handles a call from an authenticated member of another cluster. If this node is alone, it has probably lost its
     /// data and created a second cluster. After a restore, the caller belongs to the cluster that was replaced.
-    pub fn handle_foreign_member(&mut self, disks: &KnownDisks, name: &str, address: &str) {
+    pub(crate) fn handle_foreign_member(&mut self, disks: &KnownDisks, name: &str, address: &str) {
         if disks.only_member().is_some_and(|only_member| !only_member.is_restored) {
             self.reject_self(IdentityRejection::FormerMember { peer: name.to_owned(), address: address.to_owned() });
         }

@@ -35,7 +35,8 @@ const REPEATED_WARNING_BYTES: usize = 1024 * 1024;
 /// Publish to many users
 ///
 /// Results are in the same order as the items. Each item succeeds or fails independently, with the result that a single
-/// publish would have had. The stored items for one user ID are committed in their order.
+/// publish would have had. The stored items for one user ID are committed in their order, unless an overloaded shard
+/// accepts only some of them at first.
 ///
 /// The ledger's limit counts a payload once for each user. If repeats of a payload add up to 1 MiB, `warnings`
 /// recommends a campaign, whose payload is not counted per user.
