@@ -244,3 +244,20 @@ test("an event that the next page tracks while it loads advances the tour", asyn
   await sees(page, LAST.title);
   await live.reaches({ step: 1, data: undefined });
 });
+
+test("an earlier event does not advance a tour that returns from another tab", async () => {
+  const page = await open([WELCOME, { title: "Save it", event: "saved" }, LAST]);
+  await page.evaluate(() => engage.track("saved"));
+  await press(page, "next");
+  await sees(page, "Save it");
+  const [tab] = await Promise.all([page.waitForEvent("popup"), page.evaluate(() => void open(location.href))]);
+  await tab.waitForFunction(() => window.engage?.state.name === "open");
+  for (const [from, to] of [[page, tab], [tab, page]]) {
+    await to.evaluate(() => engage.setVisible(true));
+    await from.evaluate(() => engage.setVisible(false));
+    await from.waitForFunction(() => engage.deliveries.length === 0);
+    await sees(to, "Save it");
+  }
+  await page.evaluate(() => engage.track("saved"));
+  await sees(page, LAST.title);
+});

@@ -52,7 +52,7 @@ function wordsOf(text: string): string {
 const hasWords = (text: string, name: string): boolean => wordsOf(text).includes(wordsOf(name));
 
 /** Whether a text has a name as whole words in any case, so `userAnn` mentions `ann` and `banner` does not. */
-export const mentions = (text: string, name: string): boolean =>
+const mentions = (text: string, name: string): boolean =>
   wordsOf(text).toLowerCase().includes(wordsOf(name).toLowerCase());
 
 /** Returns the first segment of most links, such as `acme` in `/acme/projects` and `/acme/billing`. */

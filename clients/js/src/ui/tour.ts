@@ -37,6 +37,9 @@ const MEASURE_EVERY_MS = 200;
 /** Also a frame: nobody can tell what is done in it. */
 const EDITABLE = "input,textarea,select,[contenteditable],iframe";
 
+/** The IDs of the tours that have been on this page. A tour gets a new view each time it returns from another tab. */
+const earlierTours = new Set<Stage["subject"]["id"]>();
+
 export function createTour(stage: Stage): View {
   const { subject, panel, speech: speechOf, isPreview, activity, over, look, announce } = stage;
   const ring = make("div", { class: "ring", part: "ring" });
@@ -320,7 +323,8 @@ export function createTour(stage: Stage): View {
   catchUp();
   hasStarted ||= trail?.has(page()) !== undefined;
   // The page that a form opens may track its event before the tour arrives there.
-  if (hasStarted) eventsBefore = 0;
+  if (hasStarted) eventsBefore = earlierTours.has(subject.id) ? (activity?.count() ?? 0) : 0;
+  earlierTours.add(subject.id);
   panel.element.append(ring, card);
   return {
     draw,

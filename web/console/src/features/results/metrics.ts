@@ -2,6 +2,7 @@
 
 import type { Campaign } from "@/api/types";
 import { languageName } from "@/features/content/payload";
+import { recordedLabel } from "@/features/targeting/form";
 import { formatNumber, NONE } from "@/lib/format";
 import { formatPeriod, type Interval, periodOf, periodsBetween } from "./filters/dates";
 import type { Selection } from "./filters/filter";
@@ -70,12 +71,9 @@ export const splitName = ({ key }: ResultQuestion): string => `answer.${key}`;
 export const splitQuestion = (by: string, questions: ResultQuestion[]): ResultQuestion | undefined =>
   questions.find((question) => splitName(question) === by);
 
-/** Starts the name of a recorded property of the triggering event. */
-const EVENT_PREFIX = "$event.";
-
 export function splitLabel(by: string, questions: ResultQuestion[] = []): string {
-  if (by.startsWith(EVENT_PREFIX)) return `${by.slice(EVENT_PREFIX.length)} (event)`;
-  return by === LANGUAGE ? "Language" : by === VARIANT ? "Variant" : (splitQuestion(by, questions)?.title ?? by);
+  if (by === LANGUAGE) return "Language";
+  return by === VARIANT ? "Variant" : (splitQuestion(by, questions)?.title ?? recordedLabel(by));
 }
 
 export function valueLabel(value: Group["value"], by: string, questions: ResultQuestion[] = []): string {

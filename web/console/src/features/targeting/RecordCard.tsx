@@ -9,6 +9,7 @@ import {
   EVENT_PREFIX,
   isEventProperty,
   RECORD_MAX,
+  recordedLabel,
   recordedNames,
   ruleAttributes,
   type TargetingStepProps,
@@ -91,7 +92,7 @@ function RecordFields({ form, onChange, noun, names, prefix = "", known, path }:
           {[...new Set(names)].sort().map((name) => (
             <Checkbox
               key={name}
-              label={isEventProperty(name) ? `${name.slice(EVENT_PREFIX.length)} (event)` : name}
+              label={recordedLabel(name)}
               value={recorded.includes(name)}
               disabled={isFull && !recorded.includes(name)}
               onChange={(isRecorded) => setRecorded(name, isRecorded)}

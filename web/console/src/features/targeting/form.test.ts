@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { Definition } from "@/api/types";
 import { describeSettings } from "./describe";
-import { applyTargeting, type TargetingForm, toAudienceForm, toTargetingForm } from "./form";
+import { applyTargeting, type TargetingForm, toAudienceForm, toTargetingForm, withTriggerKind } from "./form";
 import { MATCH_NOTHING } from "./rules/condition";
 import { parseList, quote } from "./values";
 
@@ -77,6 +77,13 @@ test("a new rule keeps the others, and selects no one until it is complete", () 
 test("at most 16 attributes are recorded by default", () => {
   const audience = toAudienceForm({ match: Object.fromEntries([..."abcdefghijklmnopq"].map((name) => [name, 1])) });
   expect(edit(PLAIN, (form) => Object.assign(form, { audience })).definition.record).toHaveLength(16);
+});
+
+test("event properties are recorded only while there is a trigger", () => {
+  const form = toTargetingForm({ ...PLAIN, trigger: { event: "solved" }, record: ["plan", "$event.agent"] });
+  const removedTwice = withTriggerKind(withTriggerKind(form, "none"), "none");
+  expect(removedTwice.record.included).toEqual(["plan"]);
+  expect(withTriggerKind(removedTwice, form.trigger.kind).record.included).toEqual(["plan", "$event.agent"]);
 });
 
 test("quoted values survive a list", () => {

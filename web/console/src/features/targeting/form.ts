@@ -189,10 +189,13 @@ export function recordedNames(form: TargetingForm): string[] {
 
 export const isEventProperty = (name: string): boolean => name.startsWith(EVENT_PREFIX);
 
+export const recordedLabel = (name: string): string =>
+  isEventProperty(name) ? `${name.slice(EVENT_PREFIX.length)} (event)` : name;
+
 /** Adds or removes the trigger. Its recorded properties go with it, and return with it. */
 export function withTriggerKind(form: TargetingForm, kind: TargetingForm["trigger"]["kind"]): TargetingForm {
   const { included, excluded, suspended = [] } = form.record;
-  const properties = included.filter(isEventProperty);
+  const properties = [...suspended, ...included.filter(isEventProperty)];
   const record =
     kind === "none" && properties.length > 0
       ? { included: included.filter((name) => !isEventProperty(name)), excluded, suspended: properties }

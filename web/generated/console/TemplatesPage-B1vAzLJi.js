@@ -1,1 +1,0 @@
-import{TemplateGallery as e}from"./TemplateGallery-BJ8HR7m1.js";import{ut as t,xr as n}from"./index--0AOZXTK.js";var r=n();function i(){return r.jsx(t,{title:`New campaign`,description:`Choose a template. You can change everything before you launch it.`,children:r.jsx(e,{})})}export{i as default};
