@@ -12,12 +12,17 @@ import okhttp3.WebSocketListener
 import okio.BufferedSink
 import org.json.JSONObject
 import java.io.IOException
+import java.util.Base64
 import kotlin.random.Random
 
 private const val RESPONSE_MAX_BYTES = 1L shl 20
 private val TOKEN_ERRORS = setOf("unauthorized", "token_expired")
 
 private val JSONObject.rejectsToken: Boolean get() = !has("ref") && optString("code") in TOKEN_ERRORS
+
+/** Returns null for an invalid token, which the server rejects. */
+private fun subjectOf(token: String): String? =
+    runCatching { JSONObject(String(Base64.getUrlDecoder().decode(token.split('.')[1]))).getString("sub") }.getOrNull()
 
 /** Keeps a session's WebSocket open: gets tokens, detects a dead socket, and reconnects. */
 internal class Connection(private val url: String, private val worker: Worker, private val session: Session) {
@@ -31,6 +36,7 @@ internal class Connection(private val url: String, private val worker: Worker, p
     private val isExtended = session.listener.isExtended
     private val tokens = Tokens(worker, session.listener::token)
     private var token: String? = null
+    private var firstSubject: String? = null
     private var needsNewToken = true
     private var socket: WebSocket? = null
 
@@ -116,10 +122,14 @@ internal class Connection(private val url: String, private val worker: Worker, p
         val startedAttempt = attempt
         fun apply(result: Result<String?>) {
             if (attempt != startedAttempt) return
-            token = result.getOrElse {
+            val next = result.getOrElse {
                 if (++failedTokens == 1 || !isExtended) worker.report("no_token", it.toString())
                 return onFailure()
             } ?: return stop("unauthorized")
+            val subject = if (isExtended) subjectOf(next) else null
+            firstSubject = firstSubject ?: subject
+            if (subject != null && subject != firstSubject) return stop("other_user") // C3
+            token = next
             needsNewToken = false
             failedTokens = 0
             onToken()
@@ -218,7 +228,7 @@ internal class Connection(private val url: String, private val worker: Worker, p
 
     private fun stop(cause: String) {
         disconnect(State.CLOSED)
-        if (cause == "unauthorized" || cause == "forbidden") session.clearUser()
+        if (cause in setOf("unauthorized", "forbidden", "other_user")) session.clearUser()
         worker.report(cause, "the client has closed")
     }
 

@@ -90,7 +90,7 @@ internal class Session(
     fun track(event: String, properties: JSONObject?) {
         if (state == State.CLOSED) return worker.report("closed", "track: the client has closed")
         events.add(event, properties)
-        if (isInBackground && "post" !in connection.timers) connection.timers.set("post", 1000, ::post)
+        postEventsSoon()
     }
 
     fun seen(notice: JSONObject): Unit = connection.send(notice.pick("id").put("type", "seen")) // C34
@@ -99,7 +99,14 @@ internal class Session(
         val messages = (outbox.entries + events.batch()).fitting()
         if (messages.isEmpty()) return
         // Acks stay in the outbox until the next hello, so that they still apply to its offers.
-        connection.post(jsonOf("device" to device, "messages" to JSONArray(messages))) { events.respond(it) }
+        connection.post(jsonOf("device" to device, "messages" to JSONArray(messages))) { response ->
+            if (events.respond(response) && !response.optBoolean("retry")) postEventsSoon()
+        }
+    }
+
+    private fun postEventsSoon() {
+        if (!isInBackground || "post" in connection.timers) return
+        connection.timers.set("post", 1000) { if (events.awaitsResponse) post() }
     }
 
     fun hello(): JSONObject { // C8

@@ -110,6 +110,37 @@ class LifecycleTest : Phone() {
     }
 
     @Test
+    fun `the background posts more events than one batch holds`() {
+        putCampaign(options = "trigger: {event: synced, count: 40}")
+        start(null)
+        screen.pause().stop()
+        engage.setUser(user)
+        repeat(40) { engage.track("synced") }
+        settle()
+        until("all events are confirmed") { !isStored("synced") }
+        screen.restart().resume().windowFocusChanged(true)
+        waitForState("shown")
+    }
+
+    @Test
+    fun `another user's token closes the client, and the events stay stored`() {
+        val valid = getToken
+        startWithDraft()
+        fault("kill")
+        screen.pause().stop()
+        engage.track("checkout")
+        getToken = { Harness.call("token", "$user-colleague", user) as String }
+        screen.restart().resume().windowFocusChanged(true)
+        takeError("other_user")
+        assertEquals(listOf(true, false), listOf("checkout", DRAFT).map(::isStored))
+        assertNoView()
+        fault("none")
+        getToken = valid
+        engage.setUser(user)
+        until("the event is confirmed") { !isStored("checkout") }
+    }
+
+    @Test
     fun `a token that stays rejected is reported once, and a null token closes the client`() {
         val valid = getToken
         val calls = AtomicInteger()
