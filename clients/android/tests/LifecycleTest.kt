@@ -126,8 +126,9 @@ class LifecycleTest : Phone() {
     fun `another user's token closes the client, and the events stay stored`() {
         val valid = getToken
         startWithDraft()
-        fault("kill")
         screen.pause().stop()
+        waitForDevices(0)
+        fault("kill")
         engage.track("checkout")
         getToken = { Harness.call("token", "$user-colleague", user) as String }
         screen.restart().resume().windowFocusChanged(true)
