@@ -72,6 +72,14 @@ def crash(pod: str) -> None:
     wait_for(f"the restart of {pod}", has_restarted)
 
 
+def back_up() -> None:
+    """Waits until the DNS cache has the address of each pod, which an earlier step may have replaced."""
+    for pod in get("pods")["items"]:
+        name, address = pod["metadata"]["name"], pod["status"]["podIP"]
+        wait_for_success(f"kubectl exec engage-0 -- getent ahosts {name}.engage-nodes | grep -wF {address}")
+    shell(command("Create a backup", "engage backup"))
+
+
 def wait_for_stopped_rollout() -> None:
     wait_for_success(command("If a rollout stops", "kubectl logs") + f" | grep -w {MISSPELT_KEY}")
 
@@ -95,7 +103,7 @@ def old_pods_keep_their_settings(traffic: Traffic) -> None:
 def upgrade_with_unchanged_values(traffic: Traffic) -> None:
     assert images() == [RELEASED_IMAGE] * 3
     with traffic:
-        shell(command("Create a backup", "engage backup"))
+        back_up()
         shell(command(UPGRADE, "helm upgrade"))
         shell(command(UPGRADE, "rollout status"))
         wait_until_healthy()
@@ -138,7 +146,7 @@ def replace_a_volume(traffic: Traffic) -> None:
 
 def back_up_and_restore(traffic: Traffic) -> None:
     old_cluster = traffic.request("/v1/cluster")["cluster_id"]
-    shell(command("Create a backup", "engage backup"))
+    back_up()
     shell(command("Restore a backup", "kubectl cp"))
     job = adapt("packaging/kubernetes/restore/job.yaml")
     write("job.yaml", manual.substitute(job, {"s3://example-backups/engage/NAME.backup": "/var/lib/engage/engage.backup"}))
