@@ -2,6 +2,7 @@
 //
 // Set ENGAGE_URL and ENGAGE_API_KEY. The program exits when a request fails, so run it in a loop.
 
+import { createHash } from "node:crypto";
 import { renameSync, writeFileSync } from "node:fs";
 
 const headers = { Authorization: `Bearer ${process.env.ENGAGE_API_KEY}`, "Content-Type": "application/json" };
@@ -22,8 +23,8 @@ while (true) {
   const page = await call("?reader=warehouse&wait=30s", "GET");
   const lines = await page.text();
   if (lines) {
-    // The file is named after its first outcome, so a repeated page replaces its earlier copy.
-    const name = JSON.parse(lines.split("\n")[0]).cursor.split(".")[0];
+    // After a failed commit, a page can repeat only a part of an earlier one, so it must not replace that file.
+    const name = createHash("sha256").update(lines).digest("hex");
     // The rename is atomic, so a crash leaves no partial file.
     writeFileSync("page.tmp", lines);
     renameSync("page.tmp", `${name}.ndjson`);

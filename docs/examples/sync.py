@@ -3,6 +3,7 @@
 Set ENGAGE_URL and ENGAGE_API_KEY, and run `python3 sync.py CAMPAIGN` on a schedule. A failed run changes nothing.
 """
 
+import io
 import json
 import os
 import sqlite3
@@ -25,7 +26,8 @@ def get(path: str) -> HTTPResponse:
 def load(since_ms: int) -> None:
     """Stores the responses that changed since the given time, and the time from which the next run reads."""
     lines = get(f"/responses?changed_since={since_ms}")
-    for row in map(json.loads, lines):
+    # The reader raises an error if the node aborts the export. The response's own iterator would just end.
+    for row in map(json.loads, io.BufferedReader(lines)):
         database.execute("REPLACE INTO responses VALUES (?, ?, ?)", (row["user"], row["window"], json.dumps(row)))
     # Overlap by a minute, for writes in flight and clock differences between nodes.
     started = parsedate_to_datetime(lines.headers["Date"]).timestamp()
