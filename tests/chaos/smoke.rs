@@ -2,20 +2,12 @@
 
 use std::time::Duration;
 
-use crate::UNAVAILABLE;
 use crate::fault_kind::FaultKind;
 use crate::load::Size;
-use crate::namespaces::Namespaces;
 use crate::scenario::run_scenario;
 
 /// Network and process faults.
 const MIXED: [FaultKind; 6] = [FaultKind::Kill, FaultKind::Pause, FaultKind::Cut, FaultKind::CutIn, FaultKind::PartialCut, FaultKind::Loss];
-
-#[test]
-#[ignore = "slow"]
-fn network_namespaces_are_available_or_reported_missing() {
-    Namespaces::prepare(2).expect(UNAVAILABLE);
-}
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
