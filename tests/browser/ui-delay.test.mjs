@@ -21,10 +21,14 @@ const KINDS = {
 const view = (page) => page.locator("engage-view").getByText("Hello").first();
 const isDeferred = (name) => live.reaches(({ state, waits }) => state === "offered" && waits?.for === "app", name);
 
-/** Moves the page's clock, and waits for the connection, which a jump makes look dead. */
+/** Waits for the connection, and for the token check that follows a navigation. */
+const sync = (page) => page.evaluate(() => engage.track("sync"));
+
+/** Moves the page's clock. The jump would time out a token check in flight, and makes the connection look dead. */
 async function pass(page, seconds) {
+  await sync(page);
   await page.clock.fastForward(seconds * 1000);
-  await page.evaluate(() => engage.track("sync"));
+  await sync(page);
   await visit(page, page.url());
 }
 
@@ -64,6 +68,7 @@ test("a delay pauses in a hidden tab, continues on a matching page, and restarts
   await pass(page, DELAY * 0.6);
   await assertWaits(page);
 
+  await sync(page);
   await setVisibility("hidden");
   await page.clock.fastForward(DELAY * 1000);
   await setVisibility("visible");
