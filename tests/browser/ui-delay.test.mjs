@@ -24,7 +24,7 @@ const isDeferred = (name) => live.reaches(({ state, waits }) => state === "offer
 /** Waits for the connection, and for the token check that follows a navigation. */
 const sync = (page) => page.evaluate(() => engage.track("sync"));
 
-/** Moves the page's clock. The jump would time out a token check in flight, and makes the connection look dead. */
+/** Moves the page's clock. A jump times out a token check in flight and drops the connection, so this waits before and after. */
 async function pass(page, seconds) {
   await sync(page);
   await page.clock.fastForward(seconds * 1000);
@@ -68,6 +68,7 @@ test("a delay pauses in a hidden tab, continues on a matching page, and restarts
   await pass(page, DELAY * 0.6);
   await assertWaits(page);
 
+  // In a hidden tab, `track` does not wait for the token check.
   await sync(page);
   await setVisibility("hidden");
   await page.clock.fastForward(DELAY * 1000);
