@@ -6,6 +6,8 @@
 //! The record of a delivery that an import withdraws blocks the campaign only if the user has seen that delivery. That
 //! takes a late answer or a merge. After an undo, only a request opens the campaign for such a user.
 //!
+//! A dismissed replay stays in force beside an import, so the campaign's window also counts from that dismissal.
+//!
 //! If a file has both IDs of a merged user, repeating it first sets the current ID's time, even if that is the earlier.
 
 use serde::{Deserialize, Serialize};

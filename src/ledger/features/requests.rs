@@ -196,7 +196,8 @@ pub(crate) fn rank_against_earlier(user: &mut User, context: &Context<'_>, recor
     };
     let is_outranked = match record.state {
         State::Completed | State::Withdrawn => false,
-        State::Dismissed => is_completed(user, context, &record.id),
+        // A dismissal must outlast an import that is undone, so only a real completion outranks it.
+        State::Dismissed => is_in_force(&user.settled, context, &record.id, State::Completed),
         _ => is_in_force(&user.settled, context, &record.id, State::Dismissed) || follow_up::has_completed(user, campaign),
     };
     if is_outranked {

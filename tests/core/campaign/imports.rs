@@ -154,6 +154,23 @@ fn follow_up_that_tests_answers_excludes_the_user() {
 }
 
 #[test]
+fn follow_up_sees_the_import_despite_a_dismissed_replay() {
+    let mut spec = nps();
+    spec.options.on_request = Some(OnRequest::Repeat);
+    let mut harness = imported(spec);
+    harness.attach("phone");
+    harness.advance(1);
+    assert_eq!(harness.request("phone", "nps").0, RequestReply::Offered);
+    harness.dismiss("phone", "nps");
+    harness.close("phone");
+    for state in ["completed", "dismissed"] {
+        let condition = Condition::parse_audience(&json!({"$campaign": {"id": "nps", "match": {"state": state}}}).to_string()).unwrap();
+        save(&mut harness, named(state, Audience::Match(condition)));
+    }
+    assert_eq!(harness.attach("phone"), ["phone: offer completed #1 step 1/3", "phone: caught up"]);
+}
+
+#[test]
 fn full_ledger_rejects_an_import_but_not_an_undo() {
     let mut harness = imported(nps());
     harness.fill_ledger();

@@ -62,3 +62,9 @@ fn import_lasts_through_a_launch_that_asks_again() {
     let import = Event::Import { campaign: 0, is_anonymous: false, is_undo: false };
     play_plan(Plan { kind: Kind::Survey, on_request: None, traits: vec![Trait::Draft] }, &[&[import, Event::Edit(Edit::Again, 0)]]);
 }
+
+#[test]
+fn dismissed_replay_does_not_return_when_an_import_is_undone() {
+    let import = |is_undo| Event::Import { campaign: 0, is_anonymous: false, is_undo };
+    play(Kind::Survey, OnRequest::Repeat, &[&[import(false), ANN_ASKS, Do(Dismiss, 0), import(true)]]);
+}
