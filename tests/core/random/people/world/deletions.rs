@@ -118,7 +118,8 @@ impl World<'_> {
                 // After a merge, a dismissal hides the other ID's completion of an earlier round.
                 let round = &histories[campaign].round;
                 let may_be_hidden = self.signed_in_at.is_some() && histories[campaign].has_ever_completed && !round.is_completed;
-                let agrees = is_selected == (matches && !self.is_visitor(person)) || !is_selected && may_be_hidden;
+                let is_excluded = self.is_visitor(person) || round.is_imported && !round.is_completed;
+                let agrees = is_selected == (matches && !is_excluded) || !is_selected && may_be_hidden;
                 ensure(agrees, "a follow-up disagrees with the export")?;
                 let completed = round.completed_answer;
                 ensure(completed.is_none() || completed == serial, "the completed response is not the remembered one")?;
