@@ -58,6 +58,14 @@ fn deleted_ticks_of_a_merged_id_do_not_return() {
 }
 
 #[test]
+fn deleted_ticks_of_a_duplicate_stay_only_with_the_late_answer_that_counts() {
+    let ann_leaves = [Event::Load { screen: Screen::Laptop, is_anonymous: false }, DisconnectOrReconnect(Screen::Laptop)];
+    let both_answer = [Event::Load { screen: Screen::Phone, is_anonymous: true }, Do(Answer, 1), Do(Finish, 2), Do(Dismiss, 0)];
+    let deletions = [SignIn, Event::StayAway(100 * DAY), Event::Delete(1), Event::Delete(0)];
+    play(Kind::Checklist, OnRequest::Once, &[&ann_leaves, &both_answer, &deletions]);
+}
+
+#[test]
 fn import_lasts_through_a_launch_that_asks_again() {
     let import = Event::Import { campaign: 0, is_anonymous: false, is_undo: false };
     play_plan(Plan { kind: Kind::Survey, on_request: None, traits: vec![Trait::Draft] }, &[&[import, Event::Edit(Edit::Again, 0)]]);

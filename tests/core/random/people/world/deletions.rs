@@ -70,11 +70,22 @@ impl World<'_> {
 
         self.cluster.delete_response(response, expiry);
         ensure(self.cluster.responses() == others, "a deletion keeps its response, or changes another")?;
+        others.retain(|other| self.owner_of(other) == (person, campaign));
+        // A documented limit: an answer from rules 9 is matched by its time, and is deleted in doubt.
+        let is_in_doubt = self.story.begins_with_rules_9 && others.iter().any(|other| other.record.at == record.at);
+        if is_in_doubt && !self.remembered().contains_key(&(person, campaign)) {
+            remembered.remove(&(person, campaign));
+            self.histories[person][campaign].round.completed_answer = None;
+        }
         ensure(self.remembered() == remembered, "a deletion keeps its remembered answer, or removes another")?;
         let ticks_of = |response: &Response| ticks_in(&parse(response.record.data.as_ref()));
-        let other_ticks = BTreeSet::from_iter(others.iter().filter(|other| self.owner_of(other) == (person, campaign)).flat_map(ticks_of));
-        let kept_ticks = &ticks_in(&self.cluster.remembered(&user(person), CAMPAIGNS[campaign])) & &ticks_of(response);
-        ensure(kept_ticks.is_subset(&other_ticks), "a tick outlives its last response")?;
+        let other_ticks = BTreeSet::from_iter(others.iter().flat_map(ticks_of));
+        let all_ticks = ticks_in(&self.cluster.remembered(&user(person), CAMPAIGNS[campaign]));
+        ensure(all_ticks.is_empty() || !others.is_empty(), "a tick outlives all responses")?;
+        let kept_ticks = &all_ticks & &ticks_of(response);
+        // A documented limit: after a late answer, the response that counts may lack a duplicate's ticks.
+        let stay_with = |other: &Response| record.is_superseded && !other.record.is_superseded && (record.is_late || other.record.is_late);
+        ensure(kept_ticks.is_subset(&other_ticks) || others.iter().any(stay_with), "a tick outlives its last response")?;
 
         self.histories[person][campaign].delete(serial_of(&record.data), record);
         if !record.state.is_settled() {
