@@ -6,6 +6,7 @@ use engage::ledger::Command;
 use engage::ledger::campaign::team::Retention;
 use engage::ledger::merge::REDIRECT_RETENTION;
 use engage::ledger::model::command::By;
+use engage::ledger::model::reply::State;
 use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::ledger::responses::Response;
 use engage::ledger::responses::deletion::Expiry;
@@ -13,7 +14,7 @@ use serde_json::json;
 
 use super::super::answers::{serial_in, serial_of};
 use super::super::model::ticks_in;
-use super::super::story::{CAMPAIGNS, Kind};
+use super::super::story::{CAMPAIGNS, Kind, Trait};
 use super::super::{Verdict, ensure, parse};
 use super::{World, campaign_of, pairs, user};
 
@@ -71,8 +72,10 @@ impl World<'_> {
         self.cluster.delete_response(response, expiry);
         ensure(self.cluster.responses() == others, "a deletion keeps its response, or changes another")?;
         others.retain(|other| self.owner_of(other) == (person, campaign));
-        // A documented limit: an answer from rules 9 is matched by its time, and is deleted in doubt.
-        let is_in_doubt = self.story.begins_with_rules_9 && others.iter().any(|other| other.record.at == record.at);
+        // A documented limit: an answer from rules 9 does not name its response. It is deleted in doubt, which arises
+        // after a merge, once the campaign's window has freed the records.
+        let may_lack_records = self.signed_in_at.is_some() && self.campaigns[campaign].plan.has(Trait::Window);
+        let is_in_doubt = self.story.begins_with_rules_9 && may_lack_records && record.state != State::Completed;
         if is_in_doubt && !self.remembered().contains_key(&(person, campaign)) {
             remembered.remove(&(person, campaign));
             self.histories[person][campaign].round.completed_answer = None;
