@@ -168,6 +168,14 @@ for (const language of ["python", "js"]) {
       for (const user of ["dan", "eve"]) assert.equal((await node.api.deliveries(user)).length, 1);
     });
 
+    test("accepts a list of URLs with spaces and trailing slashes", async (context) => {
+      const proxy = await startProxy(context, node, [503]);
+      const variables = { ENGAGE_URLS: `${proxy.url}/ ${node.url}/, `, ENGAGE_API_KEY: PUBLISH_KEY };
+      const code = examples[0].code.replace('"ann"', '"lena"');
+      assert.equal(await run({ language, code }, { variables }), "duplicate");
+      assert.equal(proxy.requestCount, 1);
+    });
+
     test("reports a failed bulk item without retrying it", async (context) => {
       await node.api.publish("gus", { id: "report-4", payload: { title: "Other content" } });
       const proxy = await startProxy(context, node, []);
