@@ -1,4 +1,4 @@
-# docker build --build-arg ENGAGE_COMMIT="$(git rev-parse --short=12 HEAD)" -t engage:0.7.0 .
+# docker build --build-arg ENGAGE_COMMIT="$(git rev-parse --short=12 HEAD)" -t engage:0.8.0 .
 # The build needs BuildKit. The image contains no secrets and does not start without yours.
 # See docs/operating/install.md.
 FROM rust:1.90-bookworm AS build
