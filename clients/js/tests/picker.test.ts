@@ -3,7 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isPersonalName, isPersonalText, type Link, recogniseAuthor } from "../src/picker/author.ts";
+import { isPersonalMarker, isPersonalName, isPersonalText, type Link, recogniseAuthor } from "../src/picker/author.ts";
 import { linkSelectors } from "../src/picker/links.ts";
 import { isStableAttribute, isStableClass } from "../src/picker/names.ts";
 
@@ -55,6 +55,24 @@ test("names and texts with the author's data are personal", () => {
   ];
   for (const [value, ...expected] of cases) {
     assert.deepEqual([isPersonalName(value, author), isPersonalText(value, author)], expected, value);
+  }
+});
+
+test("a marker may name its section, but not the author's data", () => {
+  const jobs = ["churn", "sales", "stock"].map((name) => link(`/jobs/${name}`, name));
+  const section = recogniseAuthor({ user: "ann", path: "/jobs", links: [link("/home", "Home", "navigation"), ...jobs] });
+  const navigation = ["billing", "people", "projects"].map((name) => link(`/acme/${name}`, "Tab", "navigation"));
+  const workspace = recogniseAuthor({ user: "ann", path: "/acme/projects/17", links: navigation });
+  for (const [author, name, value, isPersonal] of [
+    [section, "data-tour", "jobs-search", false],
+    [section, "data-testid", "jobs-search", false],
+    [section, "data-tour", "row-churn", true],
+    [section, "data-testid", "avatar-ann", true],
+    [workspace, "data-testid", "acme-menu", true],
+    [workspace, "data-tour", "acme-menu", false],
+    [workspace, "data-tour", "project-17", true],
+  ] as const) {
+    assert.equal(isPersonalMarker(name, value, author), isPersonal, `${name}=${value}`);
   }
 });
 

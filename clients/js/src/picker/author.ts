@@ -97,6 +97,16 @@ export const isPersonalName = (value: string, { ids, records, suspects }: Author
   [...ids, ...records, ...suspects].some((name) => mentions(value, name));
 
 /**
+ * Whether the value of a marker, such as `data-testid`, may differ for other users. Developers often name a marker after
+ * its section, as in `jobs-search` on `/jobs`, so a suspect does not count. `data-tour` is meant for all users' tours,
+ * so it may even contain a part of the address that looks like a workspace.
+ */
+export function isPersonalMarker(name: string, value: string, { ids, records, segments }: Author): boolean {
+  const counted = name.startsWith("data-tour") ? records.filter((record) => !segments.includes(record)) : records;
+  return [...ids, ...counted, ...segments.filter(isRecordId)].some((own) => mentions(value, own));
+}
+
+/**
  * Whether a name is part of the current address, and so may be a record's. If the element's label repeats the name, the
  * label would be no safer.
  */

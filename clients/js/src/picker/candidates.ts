@@ -3,7 +3,7 @@
  */
 import { labelsOf } from "../ui/label.ts";
 import { findAll } from "../ui/target.ts";
-import { type Author, isInherited, isPersonalName } from "./author.ts";
+import { type Author, isInherited, isPersonalMarker, isPersonalName } from "./author.ts";
 import { linkSelectors } from "./links.ts";
 import { isMarker, isStableAttribute, isStableClass, isStableId } from "./names.ts";
 
@@ -24,9 +24,9 @@ export const addressesOf = (element: Element, author: Author): string[] =>
 /** Returns the simple selectors that match an element, best first. */
 function namesOf(element: Element, author: Author, label = ""): string[] {
   const isShared = (value: string): boolean => !isPersonalName(value, author);
-  const attributes = [...element.attributes].filter(
-    ({ name, value }) => isStableAttribute(name, value) && isShared(value),
-  );
+  const attributes = [...element.attributes]
+    .filter(({ name, value }) => isStableAttribute(name, value))
+    .filter(({ name, value }) => (isMarker(name) ? !isPersonalMarker(name, value, author) : isShared(value)));
   const withName = (accepts: (name: string, value: string) => boolean): string[] =>
     attributes
       .filter(({ name, value }) => accepts(name, value))
