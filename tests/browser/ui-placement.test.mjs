@@ -67,6 +67,10 @@ const DIALOGS = {
     `<div id="dim" hidden><div id="shade"></div><div id="box"><button id="save">Save</button></div></div>`,
     "#shade { position: fixed; inset: 0; background: #000; opacity: .5 }",
   ],
+  "in a fixed container": [
+    `<div id="dim" hidden><div id="shade"></div><div id="box"><button id="save">Save</button></div></div>`,
+    "#dim { position: fixed; inset: 0 } #shade { position: absolute; inset: 0; background: #0008 }",
+  ],
 };
 
 for (const [name, [dialog, css]] of Object.entries(DIALOGS)) {
@@ -110,6 +114,57 @@ for (const [name, css] of Object.entries({ wallpaper: `#tint { ${DIM}; z-index: 
     await sees(await live.open({ html: `<div id="tint"></div><main><h1>App</h1><button>Add</button></main>`, css }), "Why?");
   });
 }
+
+const LAYERS = {
+  "a tinted picture": [`<div id="layer"></div><a id="above" href="#">Start</a>`, `#layer { ${DIM}; position: absolute }`],
+  "a layer without controls": [`<div id="layer">Please wait</div>`, `#layer { ${DIM} }`],
+  "a layer with unusable controls": [
+    `<div id="layer" tabindex="-1"><button disabled>Pay</button><button hidden>Cancel</button></div>`,
+    `#layer { ${DIM} }`,
+  ],
+};
+
+for (const [name, [layer, css]] of Object.entries(LAYERS)) {
+  test(`${name} is no dialog`, async () => {
+    await live.put(SURVEY);
+    const html = `<main><h1>App</h1><button>Add</button></main>${layer}`;
+    await sees(await live.open({ html, css: `${css} #above { position: relative }` }), "Why?");
+  });
+}
+
+test("a view hides for a drawer that has only a frame, and returns once the drawer has no control", async () => {
+  await live.put(SURVEY);
+  const html = `<main><h1>App</h1></main><div id="dim" hidden></div><iframe id="drawer" hidden></iframe>`;
+  const page = await live.open({ html, css: `#dim { ${DIM} } #drawer { position: fixed; top: 0; left: 0 }` });
+  await sees(page, "Why?");
+  await page.evaluate(() => {
+    dim.hidden = drawer.hidden = false;
+  });
+  await heading(page, "Why?").waitFor({ state: "hidden" });
+  await page.evaluate(() => drawer.remove());
+  await sees(page, "Why?");
+});
+
+test("a requested tour opens over a layer that looks like a dialog", async () => {
+  await live.put({ kind: "tour", stops: [{ title: "Welcome" }] }, { on_request: "once", automatic: false });
+  const page = await live.open({ html: `<h1>App</h1><div id="dim"><button>Play</button></div>`, css: `#dim { ${DIM} }` });
+  await page.evaluate((id) => engage.request(id), live.idOf());
+  await sees(page, "Welcome");
+});
+
+test("a banner with push fires no resize for a tall layer that the app opens later", async () => {
+  const css = "#list { position: fixed; top: 0; height: 90vh; width: 200px; background: #eee }";
+  const page = await live.open({ html: `<h1>App</h1><div id="list" hidden>Countries</div>`, css });
+  await live.put({ kind: "banner", title: "Maintenance", push: true });
+  await live.reaches({ state: "completed" });
+  await page.evaluate(() => {
+    window.resizes = 0;
+    addEventListener("resize", () => window.resizes++);
+    list.hidden = false;
+  });
+  await until("the list has moved below the banner", async () => (await boxOf(page, "#list")).y > 0);
+  assert.equal(await page.evaluate(() => window.resizes), 0);
+});
 
 test("an app that lays itself out by script follows a banner with push", async () => {
   const css = "#shell { position: absolute; inset: 0; overflow: hidden } #bar { position: absolute; height: 24px }";

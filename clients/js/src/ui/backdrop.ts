@@ -1,14 +1,21 @@
 /**
  * Recognises a modal dialog without ARIA attributes by its backdrop: a translucent layer that fills the window and
- * covers the page's content.
+ * covers the page's content. Two more conditions rule out layers that only look like one:
+ *
+ * - The layer is fixed, or inside a fixed element. The tint over a slideshow scrolls with the page.
+ * - A control or a frame is in or above the layer. A "Please wait" layer has none, and may be waiting for a view.
  */
 import { pageVersion } from "./page-changes.ts";
 import { isWithin, stackAt } from "./sight.ts";
-import { closest } from "./target.ts";
+import { closest, findAll, isRendered } from "./target.ts";
 
 /** A backdrop covers at least one of these. A tinted wallpaper or a translucent app shell does not. */
 const CONTENT = "a,button,input,h1,h2,p,li,td";
 const CONTENT_CHECKS_MAX = 20;
+
+const CONTROLS = `:is(a[href],button,input,select,textarea,summary,iframe,[contenteditable],[onclick],[role=button],
+  [tabindex]:not([tabindex^="-"])):not(:disabled)`;
+const CONTROL_CHECKS_MAX = 200;
 
 /** The part of the window that a backdrop fills at least. It may leave out a header or a scrollbar. */
 const COVERAGE_MIN = 0.8;
@@ -22,9 +29,12 @@ export function isTranslucent({ backgroundColor, opacity, backdropFilter }: Pick
   return alpha < 1 && (alpha > 0 || (Number(opacity) > 0 && (backdropFilter || "none") !== "none"));
 }
 
+const isFixed = (element: Element): boolean => getComputedStyle(element).position === "fixed";
+
 function dimsWindow(element: Element): boolean {
   const style = getComputedStyle(element);
   if (!/fixed|absolute/.test(style.position) || style.visibility !== "visible" || !isTranslucent(style)) return false;
+  if (!closest(element, isFixed)) return false;
   const { left, top, right, bottom } = element.getBoundingClientRect();
   const width = Math.min(right, innerWidth) - Math.max(left, 0);
   const height = Math.min(bottom, innerHeight) - Math.max(top, 0);
@@ -50,18 +60,33 @@ function coversContent(layer: Element): boolean {
   let checks = 0;
   for (const element of document.querySelectorAll(CONTENT)) {
     if (layer.contains(element) || !middleOf(element)) continue;
+    // The other slides of a slideshow and a closed menu are transparent.
+    if (element.checkVisibility?.({ checkOpacity: true }) === false) continue;
     if (orderOf(element, layer) < 0) return true;
     if (++checks === CONTENT_CHECKS_MAX) break;
   }
   return false;
 }
 
+/** `stack` has the elements in the middle of the window, topmost first. */
+function hasControl(layer: Element, stack: readonly Element[]): boolean {
+  const controls = findAll(CONTROLS);
+  // The controls of a long dialog may be scrolled out of sight.
+  const boxes = stack.slice(0, stack.indexOf(layer) + 1);
+  if (controls.some((control) => closest(control, (one) => boxes.includes(one)) && isRendered(control))) return true;
+  // A dialog is usually at the end of the document.
+  const inWindow = controls.filter(middleOf).slice(-CONTROL_CHECKS_MAX).reverse();
+  return inWindow.some((control) => orderOf(control, layer) > 0 && isRendered(control));
+}
+
 /** Returns the topmost backdrop. */
 export function findBackdrop(): Element | undefined {
   if (searchedVersion !== pageVersion() || (backdrop && !dimsWindow(backdrop))) {
     searchedVersion = pageVersion();
-    const layer = stackAt(innerWidth / 2, innerHeight / 2).find(dimsWindow);
-    backdrop = layer && (layer === backdrop || coversContent(layer)) ? layer : undefined;
+    const stack = stackAt(innerWidth / 2, innerHeight / 2);
+    const layer = stack.find(dimsWindow);
+    const isBackdrop = layer && (layer === backdrop || coversContent(layer)) && hasControl(layer, stack);
+    backdrop = isBackdrop ? layer : undefined;
   }
   return backdrop;
 }

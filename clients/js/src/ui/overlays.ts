@@ -29,13 +29,16 @@ const lightDismissForm = (): Element | undefined =>
     (popup) => isRendered(popup) && popup.querySelector("input,textarea,select"),
   );
 
-/** Returns whether the app has taken the screen from a view in `parent`. `modal` is the app's open modal dialog. */
-export function mustYield(parent: Element, target: Element | undefined, modal: Element | undefined): boolean {
+/**
+ * Returns whether the app has taken the screen from a view in `parent`. `modal` is the app's open modal dialog.
+ * `ignored` is a backdrop that does not count.
+ */
+export function mustYield(parent: Element, target: Element | undefined, modal: Element | undefined, ignored?: Element): boolean {
   if (document.pointerLockElement) return true;
   if (modal) return !closest(parent, (one) => one === modal);
   if (document.fullscreenElement && !closest(parent, isFullscreen)) return true;
   const backdrop = findBackdrop();
-  if (backdrop && !(target && isInOverlay(target, backdrop))) return true;
+  if (backdrop && backdrop !== ignored && !(target && isInOverlay(target, backdrop))) return true;
   if (target) return isBarred(target);
   // Radix bars the page for menus too. Hiding a banner for every menu would make it flicker.
   return (isBarred() && findOverlays("[role$=dialog]").some(isRendered)) || !!lightDismissForm();

@@ -31,8 +31,10 @@ export function createPush(banner: HTMLElement): Push {
   let height = 0;
   /** The lower edge of the banner and of the fixed headers below it. */
   let edge = 0;
-  /** Whether the room for a full-height layout has changed since the app was last notified. */
-  let hasResized = false;
+  /** The banner's height at the end of the last update. */
+  let lastHeight = 0;
+  /** Whether the current update has moved or shortened a full-height layout. */
+  let hasChangedLayout = false;
 
   const apply = (element: Element, styles: Keyframe, composite: CompositeOperation): void => {
     const animation = element.animate([styles, styles], { fill: "forwards", composite });
@@ -46,7 +48,6 @@ export function createPush(banner: HTMLElement): Push {
   };
 
   const reset = (): void => {
-    hasResized ||= height > 0;
     for (const element of [...offsets.keys()]) restore(element);
     height = edge = 0;
   };
@@ -62,19 +63,24 @@ export function createPush(banner: HTMLElement): Push {
       apply(element, { top: `${height}px` }, "add");
     } else if ((position === "fixed" || isPageAbsolute) && y > -1 && y < (isTall ? edge : height) - 1) {
       apply(element, { marginTop: `${height}px` }, "add");
-      hasResized ||= isTall;
+      hasChangedLayout ||= isTall;
       if (!isTall && box.width > innerWidth / 2) edge = Math.max(edge, y + box.height + height);
     }
     if (Math.abs(box.height - innerHeight) < 1 && (!isStretched || offsets.has(element))) {
       apply(element, { maxHeight: `calc(100dvh - ${height}px)` }, "replace");
-      hasResized = true;
+      hasChangedLayout = true;
     }
   };
 
-  /** Some apps lay out their panels by script, whenever the window is resized. */
+  /**
+   * Some apps lay out their panels by script, whenever the window is resized. Others close their menus or redraw then,
+   * so only a change of the banner fires the event, and never an element that the page adds later.
+   */
   const notifyApp = (): void => {
-    if (hasResized) dispatchEvent(new Event("resize"));
-    hasResized = false;
+    const isDue = height !== lastHeight && (lastHeight > 0 || hasChangedLayout);
+    lastHeight = height;
+    hasChangedLayout = false;
+    if (isDue) dispatchEvent(new Event("resize"));
   };
 
   const probe = (y: number, visited: Set<Element>): void => {

@@ -6,6 +6,7 @@ import { accepting, mayOpen, usesCap } from "../view-gate.ts";
 import { watchActivity } from "./activity.ts";
 import { createAnnouncer } from "./announcer.ts";
 import { createAttempts } from "./attempts.ts";
+import { findBackdrop } from "./backdrop.ts";
 import { countDelay, delayLeftMs, delayMs } from "./delay.ts";
 import { heading, linkSchemes } from "./dom.ts";
 import { draftOf, pruneDrafts } from "./draft-storage.ts";
@@ -53,6 +54,8 @@ interface Item {
   missingAt?: number;
   /** The app's dialog, menu or other overlay from which the user has requested it. */
   overlay?: Element | undefined;
+  /** The backdrop that was there when the user requested this tour. A guess must not keep the tour from opening. */
+  backdrop?: Element | undefined;
 }
 
 /** The path and the page are looked at so often: nobody tells when they change. */
@@ -115,7 +118,7 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
     panel.open(parent);
     // The browser stacks modal dialogs itself, and a hidden one would still block the page.
     const canHide = isTour || slotAt(item) !== "center";
-    if (canHide) panel.setHidden(spot !== item.overlay && mustYield(parent, view.about?.(), modal));
+    if (canHide) panel.setHidden(spot !== item.overlay && mustYield(parent, view.about?.(), modal, item.backdrop));
     view.stand?.();
     if (!wasSeen && !(engage.isVisible() && panel.isOperable())) {
       // A tour draws its card later. Other views are removed before the browser paints them, and try again.
@@ -173,6 +176,8 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
       countDelay(item.delivery, startsOn(item.delivery, here), engage.isVisible());
       const isOpening = requested && (!item.wasSeen || attempts.isWaiting(id));
       if (isOpening && (payload as Payload).kind !== "tour") item.overlay = overlay();
+      else if (isOpening) item.backdrop = findBackdrop();
+      else if (item.backdrop && item.backdrop !== findBackdrop()) item.backdrop = undefined;
     }
     const spotOf = (item: Item): Element | undefined =>
       hasEnded(engage, item.delivery) || isExcluded(item.delivery, here) ? undefined : (item.overlay && item.overlay === overlay() && item.overlay) || item.view.spot(here);
@@ -212,7 +217,7 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
       const parent = !item.panel.isOpen && hasSlot && spotFor(item);
       if (!parent || (modal() && modal() !== parent)) continue;
       const target = item.view.about?.();
-      const isBlocked = isBarred(target) || mustYield(containerFor(parent, target), target, modal());
+      const isBlocked = isBarred(target) || mustYield(containerFor(parent, target), target, modal(), item.backdrop);
       if (isBlocked && parent !== item.overlay) continue;
       // It would take the screen from under the person's hands.
       const isBusy = (isAnswering && !isAwaited(item.delivery)) || (!item.wasSeen && !item.delivery.requested && Date.now() - typedAt < PAUSED_MS);
