@@ -20,7 +20,7 @@ from typing import Any
 
 from nodes import Node
 
-# The timing of clients/js/src/machine.ts.
+# The timing of clients/js/src/connection/machine.ts.
 BACKOFF_FIRST_S = 0.25
 BACKOFF_MAX_S = 30
 HELLO_TIMEOUT_S = 10

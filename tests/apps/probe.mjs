@@ -1,6 +1,6 @@
 // Runs in an app's page. It identifies controls without the picker's rules, from what the test knows about the data.
 
-import { chooseTarget } from "../../clients/js/src/ui/choose.ts";
+import { chooseTarget } from "../../clients/js/src/ui/tours/choose.ts";
 
 const CONTROLS = "a[href],button,summary,[type=submit],[role=button],[role=tab],[role=menuitem],[role=menu][tabindex]";
 

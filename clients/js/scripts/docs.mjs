@@ -8,7 +8,7 @@ import ts from "typescript";
 const root = fileURLToPath(new URL("..", import.meta.url));
 const TARGET = `${root}docs/api.md`;
 const ENTRIES = [
-  { title: "@engage/client", files: ["types.ts", "fetch-token.ts"] },
+  { title: "@engage/client", files: ["types.ts", "users/fetch-token.ts"] },
   { title: "@engage/client/ui", files: ["ui/start.ts"] },
   { title: "@engage/client/react", files: ["react.ts", "hooks.ts"] },
   { title: "@engage/client/visitors", files: ["visitors.ts"] },

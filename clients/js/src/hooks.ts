@@ -4,7 +4,7 @@
  */
 import { createContext, createElement, type ReactNode, useContext, useEffect, useMemo, useRef, useSyncExternalStore } from "react";
 import type { Delivery, Engage as Client, Notice, Options, State } from "./types.ts";
-import { NONE, START, useClient, useRejectionLog } from "./use-client.ts";
+import { NONE, START, useClient, useRejectionLog } from "./bindings/use-client.ts";
 
 const Context = createContext<Client | null>(null);
 

@@ -1,7 +1,7 @@
 /**
  * The main entry: `connect`, `fetchToken` and their types.
  */
-export { connect } from "./engage.ts";
-export { fetchToken, type FetchTokenOptions } from "./fetch-token.ts";
+export { connect } from "./deliveries/engage.ts";
+export { fetchToken, type FetchTokenOptions } from "./users/fetch-token.ts";
 
 export type * from "./types.ts";

@@ -2,12 +2,12 @@
  * The React entry for the web: the hooks, and a component that shows engagements with the built-in views.
  */
 import { createElement, type ReactNode, useEffect, useRef } from "react";
-import { keepEarlyClick } from "./early-click.ts";
+import { keepEarlyClick } from "./bindings/early-click.ts";
 import { EngageProvider, type PersonOptions } from "./hooks.ts";
 import type { Engage as Client } from "./types.ts";
 import type { ShowOptions } from "./ui/show.ts";
-import { NOBODY, useClient, useRejectionLog } from "./use-client.ts";
-import { watchUser } from "./user-watch.ts";
+import { NOBODY, useClient, useRejectionLog } from "./bindings/use-client.ts";
+import { watchUser } from "./users/user-watch.ts";
 
 export * from "./hooks.ts";
 

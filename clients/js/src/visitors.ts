@@ -1,13 +1,13 @@
 /**
  * The entry `@engage/client/visitors`: a `connect` that also serves people who are not signed in.
  */
-import { findEnvironment } from "./environment.ts";
+import { findEnvironment } from "./platform/environment.ts";
 import { connect as connectClient } from "./index.ts";
-import { claimsOf } from "./token.ts";
+import { claimsOf } from "./protocol/token.ts";
 import type { Delivery, Engage, Options, TokenReason } from "./types.ts";
-import { createVisitorApi } from "./visitor-api.ts";
-import { openVisitorHistory } from "./visitor-history.ts";
-import { openVisitorStore } from "./visitor-store.ts";
+import { createVisitorApi } from "./users/visitor-api.ts";
+import { openVisitorHistory } from "./users/visitor-history.ts";
+import { openVisitorStore } from "./users/visitor-store.ts";
 
 /** Another process of the browser sees a write to localStorage only after a moment. The lock is held for that long. */
 const SETTLE_MS = 200;

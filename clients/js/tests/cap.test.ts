@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, test } from "node:test";
 import type { Engage } from "@engage/client";
-import { accepting } from "../src/view-gate.ts";
+import { accepting } from "../src/deliveries/view-gate.ts";
 import { World } from "./lib/setup.ts";
 
 let world: World;

@@ -3,7 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fetchToken } from "../src/fetch-token.ts";
+import { fetchToken } from "../src/users/fetch-token.ts";
 
 const PAGE = "<!doctype html><h1>Sign in to Metro Wi-Fi</h1>";
 

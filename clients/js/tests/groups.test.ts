@@ -3,8 +3,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createDeferrals } from "../src/deferrals.ts";
-import type { DeferMessage, OfferMessage } from "../src/wire.ts";
+import { createDeferrals } from "../src/device/deferrals.ts";
+import type { DeferMessage, OfferMessage } from "../src/protocol/wire.ts";
 import { Browser } from "./lib/browser.ts";
 import { Clock } from "./lib/clock.ts";
 import { World } from "./lib/setup.ts";

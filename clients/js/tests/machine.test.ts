@@ -3,10 +3,10 @@
  */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import type { Machine, TimerName } from "../src/host.ts";
-import { createMachine } from "../src/machine.ts";
+import type { Machine, TimerName } from "../src/connection/host.ts";
+import { createMachine } from "../src/connection/machine.ts";
 import type { State, Transport } from "../src/types.ts";
-import type { WelcomeMessage } from "../src/wire.ts";
+import type { WelcomeMessage } from "../src/protocol/wire.ts";
 import { dice } from "./lib/clock.ts";
 
 const jwt = (claims: object): string => `e30.${Buffer.from(JSON.stringify(claims)).toString("base64url")}.x`;

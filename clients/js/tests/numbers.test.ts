@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatNumber, parseNumber, suggestNumbers } from "../src/ui/numbers.ts";
+import { formatNumber, parseNumber, suggestNumbers } from "../src/ui/surveys/numbers.ts";
 
 const MIXED = ["de", "en-US"] as const;
 

@@ -3,10 +3,10 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Answer, createOutbox } from "../src/outbox.ts";
-import type { ConfirmMessage, ErrorMessage } from "../src/wire.ts";
-import { claimsOf } from "../src/token.ts";
-import { isSettled, sizeOf } from "../src/wire.ts";
+import { type Answer, createOutbox } from "../src/protocol/outbox.ts";
+import type { ConfirmMessage, ErrorMessage } from "../src/protocol/wire.ts";
+import { claimsOf } from "../src/protocol/token.ts";
+import { isSettled, sizeOf } from "../src/protocol/wire.ts";
 
 const key = { id: "nps", window: "w" };
 const confirm = (step: number, state: ConfirmMessage["state"] = "in_progress", id = "nps"): ConfirmMessage => ({ type: "confirm", id, window: "w", step, steps: 3, state, yours: true, at: 1 });

@@ -34,11 +34,11 @@ test("the client has at most 20 KB gzipped, and the views with the client at mos
 
 /** One function of each module, and the source file that declares it. */
 const FUNCTIONS = [
-  { entry: "index", name: "createOutbox", source: "outbox.ts" },
-  { entry: "visitors", name: "openVisitorStore", source: "visitor-store.ts" },
-  { entry: "react", name: "useClient", source: "use-client.ts" },
-  { entry: "hooks", name: "useClient", source: "use-client.ts" },
-  { entry: "testing", name: "claimsOf", source: "token.ts" },
+  { entry: "index", name: "createOutbox", source: "protocol/outbox.ts" },
+  { entry: "visitors", name: "openVisitorStore", source: "users/visitor-store.ts" },
+  { entry: "react", name: "useClient", source: "bindings/use-client.ts" },
+  { entry: "hooks", name: "useClient", source: "bindings/use-client.ts" },
+  { entry: "testing", name: "claimsOf", source: "protocol/token.ts" },
   { entry: "ui", name: "startScript", source: "ui/tag.ts" },
   { entry: "engage-picker", name: "pick", source: "picker/index.ts" },
 ];

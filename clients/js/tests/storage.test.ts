@@ -3,8 +3,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Found } from "../src/environment.ts";
-import { openStore } from "../src/storage.ts";
+import type { Found } from "../src/platform/environment.ts";
+import { openStore } from "../src/storage/storage.ts";
 import type { IndexedDbLike, RequestLike, Store } from "../src/types.ts";
 import { store } from "./lib/browser.ts";
 import { Clock } from "./lib/clock.ts";

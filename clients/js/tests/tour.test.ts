@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isTranslucent } from "../src/ui/backdrop.ts";
-import { type Area, type Layout, positionCard } from "../src/ui/card-position.ts";
-import type { Tour } from "../src/ui/payload.ts";
-import { waysOn } from "../src/ui/tour-card.ts";
-import { type Marks, readMarks, type StopEvent, withEvent } from "../src/ui/tour-record.ts";
-import { allowsRescue, chooseRescue, isRescuePage } from "../src/ui/tour-rescue.ts";
+import { isTranslucent } from "../src/ui/host-page/backdrop.ts";
+import { type Area, type Layout, positionCard } from "../src/ui/tours/card-position.ts";
+import type { Tour } from "../src/ui/content/payload.ts";
+import { waysOn } from "../src/ui/tours/tour-card.ts";
+import { type Marks, readMarks, type StopEvent, withEvent } from "../src/ui/tours/tour-record.ts";
+import { allowsRescue, chooseRescue, isRescuePage } from "../src/ui/tours/tour-rescue.ts";
 
 const area = (left: number, top: number, width: number, height: number): Area => ({ left, top, right: left + width, bottom: top + height });
 

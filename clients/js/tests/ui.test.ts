@@ -4,10 +4,10 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
-import { type Answers, fits, fitted, following, wayFrom } from "../src/ui/answers.ts";
-import { canDraw, type Payload, type Question, type Survey, slotOf } from "../src/ui/payload.ts";
-import { belongs, pageOf } from "../src/ui/where.ts";
-import { createSpeech } from "../src/ui/speech.ts";
+import { type Answers, fits, fitted, following, wayFrom } from "../src/ui/drafts/answers.ts";
+import { canDraw, type Payload, type Question, type Survey, slotOf } from "../src/ui/content/payload.ts";
+import { belongs, pageOf } from "../src/ui/content/where.ts";
+import { createSpeech } from "../src/ui/content/speech.ts";
 
 const root = process.cwd();
 

@@ -2,8 +2,8 @@
  * Reports why the client cannot connect. A browser logs failed handshakes itself, but a phone does not.
  */
 import { addEventListener as onNetworkChange } from "@react-native-community/netinfo";
-import { failure } from "../../js/src/error.ts";
-import { isRefusal } from "../../js/src/machine.ts";
+import { failure } from "../../js/src/platform/error.ts";
+import { isRefusal } from "../../js/src/connection/machine.ts";
 import type { Engage, EngageError } from "../../js/src/types.ts";
 
 /** A restarting node or a change of network causes fewer failed attempts in a row. */

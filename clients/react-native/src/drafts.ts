@@ -2,11 +2,11 @@
  * Keeps the unsent input of surveys in the app's storage, so that it survives the end of the app.
  */
 import { useEffect, useMemo, useRef } from "react";
-import { findEnvironment } from "../../js/src/environment.ts";
-import { failure } from "../../js/src/error.ts";
-import { openStore } from "../../js/src/storage.ts";
+import { findEnvironment } from "../../js/src/platform/environment.ts";
+import { failure } from "../../js/src/platform/error.ts";
+import { openStore } from "../../js/src/storage/storage.ts";
 import type { Engage, EngageError, Store } from "../../js/src/types.ts";
-import { changeEntries, DRAFTS_KEY, type Entry, pruneEntries, readEntries, type Update } from "../../js/src/ui/draft-list.ts";
+import { changeEntries, DRAFTS_KEY, type Entry, pruneEntries, readEntries, type Update } from "../../js/src/ui/drafts/draft-list.ts";
 
 export interface Drafts {
   /** Changes wait until the list has loaded. */

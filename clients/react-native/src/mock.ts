@@ -2,7 +2,7 @@
  * Replaces the SDK in an app's unit tests. It needs no native module, provider or server.
  */
 import type { Engage, Welcome } from "../../js/src/types.ts";
-import { NOBODY } from "../../js/src/use-client.ts";
+import { NOBODY } from "../../js/src/bindings/use-client.ts";
 import type * as sdk from "./index.ts";
 
 export { useShown } from "../../js/src/hooks.ts";

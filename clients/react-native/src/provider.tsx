@@ -4,9 +4,9 @@
 import { createContext, type ReactNode, useCallback, useEffect, useMemo, useRef } from "react";
 import { AppState, Platform } from "react-native";
 import { EngageProvider as ClientProvider, type PersonOptions } from "../../js/src/hooks.ts";
-import type { SessionOptions } from "../../js/src/session.ts";
+import type { SessionOptions } from "../../js/src/device/session.ts";
 import type { EngageError, Environment, Options, Store } from "../../js/src/types.ts";
-import { useClient } from "../../js/src/use-client.ts";
+import { useClient } from "../../js/src/bindings/use-client.ts";
 import { reportConnectionErrors } from "./connection-errors.ts";
 import { type Drafts, useDrafts } from "./drafts.ts";
 import { followLifecycle } from "./lifecycle.ts";

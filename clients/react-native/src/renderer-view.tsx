@@ -5,7 +5,7 @@ import { type ReactNode, useCallback, useContext, useEffect, useRef, useState } 
 import { AccessibilityInfo, BackHandler, KeyboardAvoidingView, Linking, Platform, StyleSheet, useColorScheme, useWindowDimensions, View } from "react-native";
 import { initialWindowMetrics, SafeAreaInsetsContext } from "react-native-safe-area-context";
 import { WebView } from "react-native-webview";
-import { failure } from "../../js/src/error.ts";
+import { failure } from "../../js/src/platform/error.ts";
 import type { Configure, HostMessage, RendererMessage, ViewEvent } from "../../js/src/webview/bridge.ts";
 import html from "../../webview/engage-webview.html";
 import { useKeyboardOwner } from "./keyboard.ts";

@@ -2,8 +2,8 @@
  * Matches a payload's `where` and `except` against the app's current screen.
  */
 import type { Delivery, Engage } from "../../js/src/types.ts";
-import { canDraw, isChecklist } from "../../js/src/ui/payload.ts";
-import { exceptions, matchesPath } from "../../js/src/ui/where.ts";
+import { canDraw, isChecklist } from "../../js/src/ui/content/payload.ts";
+import { exceptions, matchesPath } from "../../js/src/ui/content/where.ts";
 
 /**
  * A screen's name counts as a path, so `Settings` matches `/Settings`. Custom payloads and requested deliveries belong

@@ -3,15 +3,15 @@
  */
 import { AppState, Keyboard } from "react-native";
 import type { Delivery, Engage, Notice } from "../../js/src/types.ts";
-import { hasInput } from "../../js/src/ui/answers.ts";
-import { countDelay, delayLeftMs, delayMs } from "../../js/src/ui/delay.ts";
-import { openEntry, userOf } from "../../js/src/ui/draft-list.ts";
-import { asDelivery, NOTICE_WAIT_MS } from "../../js/src/ui/notice.ts";
-import { isRequestNotice, REQUEST_NOTICE_MS, requestNotice } from "../../js/src/ui/request-notice.ts";
-import { displaces, hasEnded, inTurn } from "../../js/src/ui/turns.ts";
-import { accepting, mayOpen, usesCap } from "../../js/src/view-gate.ts";
+import { hasInput } from "../../js/src/ui/drafts/answers.ts";
+import { countDelay, delayLeftMs, delayMs } from "../../js/src/ui/queue/delay.ts";
+import { openEntry, userOf } from "../../js/src/ui/drafts/draft-list.ts";
+import { asDelivery, NOTICE_WAIT_MS } from "../../js/src/ui/queue/notice.ts";
+import { isRequestNotice, REQUEST_NOTICE_MS, requestNotice } from "../../js/src/ui/queue/request-notice.ts";
+import { displaces, hasEnded, inTurn } from "../../js/src/ui/queue/turns.ts";
+import { accepting, mayOpen, usesCap } from "../../js/src/deliveries/view-gate.ts";
 import { type Draft, isRenderable, type ViewEvent } from "../../js/src/webview/bridge.ts";
-import { keyOf } from "../../js/src/wire.ts";
+import { keyOf } from "../../js/src/protocol/wire.ts";
 import type { Drafts } from "./drafts.ts";
 import { belongsOn } from "./screens.ts";
 

@@ -1,7 +1,7 @@
 /**
  * Decides whether the fake server stores the data of an ack or a dismissal.
  */
-import { isSettled } from "../wire.ts";
+import { isSettled } from "../protocol/wire.ts";
 import type { Stored } from "./records.ts";
 
 /** The fields of an ack or a dismissal that concern its data. */

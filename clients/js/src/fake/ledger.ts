@@ -3,7 +3,7 @@
  * clock but a counter: a test says when the time of something is over.
  */
 import type { DeliveryState } from "../types.ts";
-import { type ConfirmMessage, type DeferMessage, type ErrorMessage, isSettled, type Key, keyOf, type Revised, type ServerMessage } from "../wire.ts";
+import { type ConfirmMessage, type DeferMessage, type ErrorMessage, isSettled, type Key, keyOf, type Revised, type ServerMessage } from "../protocol/wire.ts";
 import { type AnswerFields, storeAnswer } from "./answers.ts";
 import { lifeOf } from "./life.ts";
 import { grantOf, offerOf, progressOf, updateOf, withdrawOf } from "./messages.ts";

@@ -2,7 +2,7 @@
  * What the fake server says of a delivery, from how it stands. It decides nothing.
  */
 import type { WithdrawReason } from "../types.ts";
-import type { DeferMessage, GrantMessage, Key, OfferMessage, ProgressMessage, UpdateMessage, WithdrawMessage } from "../wire.ts";
+import type { DeferMessage, GrantMessage, Key, OfferMessage, ProgressMessage, UpdateMessage, WithdrawMessage } from "../protocol/wire.ts";
 import type { Stored } from "./ledger.ts";
 import { lifeOf } from "./life.ts";
 

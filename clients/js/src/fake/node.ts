@@ -1,8 +1,8 @@
 /**
  * What the fake server does with what it hears: hellos, acks, tokens. How it hears it, and what a test may do with it, stands elsewhere.
  */
-import { claimsOf } from "../token.ts";
-import type { ClientMessage, ConfirmMessage, DeferMessage, ErrorMessage, Key, Revised, ServerMessage } from "../wire.ts";
+import { claimsOf } from "../protocol/token.ts";
+import type { ClientMessage, ConfirmMessage, DeferMessage, ErrorMessage, Key, Revised, ServerMessage } from "../protocol/wire.ts";
 import type { AnswerFields } from "./answers.ts";
 import { EventLog, type TrackFields } from "./events.ts";
 import { type Attached, FakeLedger } from "./ledger.ts";

@@ -2,7 +2,7 @@
  * The records that the fake ledger keeps.
  */
 import type { DeliveryState } from "../types.ts";
-import type { DeferMessage, Key, ServerMessage } from "../wire.ts";
+import type { DeferMessage, Key, ServerMessage } from "../protocol/wire.ts";
 
 /** An engagement to publish. The fields match the HTTP API. */
 export interface Engagement {

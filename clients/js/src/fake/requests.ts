@@ -2,7 +2,7 @@
  * Decides the result of a request for a campaign on the fake server.
  */
 import type { RequestResult } from "../types.ts";
-import { isSettled } from "../wire.ts";
+import { isSettled } from "../protocol/wire.ts";
 import type { FakeLedger } from "./ledger.ts";
 import { withdrawOf } from "./messages.ts";
 import type { Attached, Requestable, Stored } from "./records.ts";

@@ -2,7 +2,7 @@
  * The client's ends of the fake server's connections: a WebSocket class, and a `fetch` for the stream and its posts. What is sent arrives in the next microtasks, in order.
  */
 import type { SocketLike } from "../types.ts";
-import type { ServerMessage } from "../wire.ts";
+import type { ServerMessage } from "../protocol/wire.ts";
 import type { Peer } from "./node.ts";
 
 const soon = (act: () => void): void => void Promise.resolve().then(act);

@@ -1,11 +1,11 @@
 /**
  * The answer to the first question that the user gives before the page connects.
  */
-import { type Answers, hasInput } from "../ui/answers.ts";
-import { make } from "../ui/dom.ts";
-import type { Question } from "../ui/payload.ts";
-import { controls, read } from "../ui/questions.ts";
-import type { Speech } from "../ui/speech.ts";
+import { type Answers, hasInput } from "../ui/drafts/answers.ts";
+import { make } from "../ui/frame/dom.ts";
+import type { Question } from "../ui/content/payload.ts";
+import { controls, read } from "../ui/surveys/questions.ts";
+import type { Speech } from "../ui/content/speech.ts";
 
 /** The answers on the first screen, or the address's `answer` if that screen had no question. */
 export type FirstAnswer = Answers | string | undefined;

@@ -1,13 +1,13 @@
 /**
  * The screen before the click. It looks like the survey's first question, but sends nothing.
  */
-import { hasInput } from "../ui/answers.ts";
-import { make } from "../ui/dom.ts";
-import type { DraftStore } from "../ui/draft.ts";
-import type { Survey } from "../ui/payload.ts";
-import { shuffled } from "../ui/questions.ts";
-import { createField } from "../ui/survey-field.ts";
-import { button, logo, overline, paragraph } from "../ui/view.ts";
+import { hasInput } from "../ui/drafts/answers.ts";
+import { make } from "../ui/frame/dom.ts";
+import type { DraftStore } from "../ui/drafts/draft.ts";
+import type { Survey } from "../ui/content/payload.ts";
+import { shuffled } from "../ui/surveys/questions.ts";
+import { createField } from "../ui/surveys/survey-field.ts";
+import { button, logo, overline, paragraph } from "../ui/frame/view.ts";
 import { type FirstAnswer, fitAnswer } from "./first-answer.ts";
 import type { Message, Screen } from "./screen.ts";
 

@@ -2,10 +2,10 @@
  * Shows a delivery in the built-in survey view.
  */
 import type { Confirmed, Delivery } from "../types.ts";
-import type { DraftStore } from "../ui/draft.ts";
-import type { Question, Survey } from "../ui/payload.ts";
-import { createSurvey, type SurveyView } from "../ui/survey.ts";
-import type { Subject } from "../ui/view.ts";
+import type { DraftStore } from "../ui/drafts/draft.ts";
+import type { Question, Survey } from "../ui/content/payload.ts";
+import { createSurvey, type SurveyView } from "../ui/surveys/survey.ts";
+import type { Subject } from "../ui/frame/view.ts";
 import { type FirstAnswer, fitAnswer } from "./first-answer.ts";
 import type { Screen } from "./screen.ts";
 import type { TabStore } from "./tab-store.ts";

@@ -1,8 +1,8 @@
 /**
  * The survey page at `/s`. Mail scanners open every link, so it connects only after the user clicks.
  */
-import { claimsOf } from "../token.ts";
-import { openDraft } from "../ui/draft-storage.ts";
+import { claimsOf } from "../protocol/token.ts";
+import { openDraft } from "../ui/drafts/draft-storage.ts";
 import { type Address, formatAddress, readAddress } from "./address.ts";
 import type { FirstAnswer } from "./first-answer.ts";
 import { showFirstScreen, welcome } from "./first-screen.ts";

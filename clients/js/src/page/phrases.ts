@@ -1,7 +1,7 @@
 /**
  * The page's own texts, in the languages of the views.
  */
-import { chooseLanguage } from "../ui/language.ts";
+import { chooseLanguage } from "../ui/content/language.ts";
 
 const ENGLISH = {
   survey: "Survey",

@@ -1,7 +1,7 @@
 /**
  * Loads the survey's first screen. The page requests nothing else before the click, and this changes nothing.
  */
-import type { Survey } from "../ui/payload.ts";
+import type { Survey } from "../ui/content/payload.ts";
 import type { Address } from "./address.ts";
 import { isBusyResponse } from "./admission.ts";
 import type { Phrase } from "./phrases.ts";

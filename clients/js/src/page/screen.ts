@@ -1,13 +1,13 @@
 /**
  * Draws the page: one card with a message or the survey, and a line about the connection.
  */
-import { heading, icon, make, STEP_EVENT } from "../ui/dom.ts";
-import { createPanel, type Panel } from "../ui/panel.ts";
-import type { Survey } from "../ui/payload.ts";
-import { createSpeech, type Speech } from "../ui/speech.ts";
-import { sheet } from "../ui/styles.ts";
-import { applyTheme } from "../ui/theme.ts";
-import { button, headline, logo } from "../ui/view.ts";
+import { heading, icon, make, STEP_EVENT } from "../ui/frame/dom.ts";
+import { createPanel, type Panel } from "../ui/frame/panel.ts";
+import type { Survey } from "../ui/content/payload.ts";
+import { createSpeech, type Speech } from "../ui/content/speech.ts";
+import { sheet } from "../ui/frame/styles.ts";
+import { applyTheme } from "../ui/frame/theme.ts";
+import { button, headline, logo } from "../ui/frame/view.ts";
 import { type Phrase, type Phrases, phrasesFor } from "./phrases.ts";
 
 export interface Message {

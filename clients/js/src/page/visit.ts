@@ -1,11 +1,11 @@
 /**
  * One connection: it requests the survey, shows it, and ends with a message.
  */
-import { connect } from "../engage.ts";
+import { connect } from "../deliveries/engage.ts";
 import type { Confirmed, Delivery, EngageError, State, Transport, WithdrawReason } from "../types.ts";
-import { linkSchemes } from "../ui/dom.ts";
-import { draftOf, pruneDrafts } from "../ui/draft-storage.ts";
-import { canDraw } from "../ui/payload.ts";
+import { linkSchemes } from "../ui/frame/dom.ts";
+import { draftOf, pruneDrafts } from "../ui/drafts/draft-storage.ts";
+import { canDraw } from "../ui/content/payload.ts";
 import type { FirstAnswer } from "./first-answer.ts";
 import { showForm } from "./form.ts";
 import type { Invitation } from "./invitation.ts";

@@ -1,8 +1,8 @@
 /**
  * Lists the selectors that match an element and contain none of the author's data.
  */
-import { labelsOf } from "../ui/label.ts";
-import { findAll } from "../ui/target.ts";
+import { labelsOf } from "../ui/tours/label.ts";
+import { findAll } from "../ui/host-page/target.ts";
 import { type Author, isInherited, isPersonalMarker, isPersonalName } from "./author.ts";
 import { linkSelectors } from "./links.ts";
 import { isMarker, isStableAttribute, isStableClass, isStableId } from "./names.ts";

@@ -1,8 +1,8 @@
 /**
  * Finds the element that the author means with the pointer or an arrow key, and reads the page's links.
  */
-import { closest, findAll, isRendered } from "../ui/target.ts";
-import { pageOf } from "../ui/where.ts";
+import { closest, findAll, isRendered } from "../ui/host-page/target.ts";
+import { pageOf } from "../ui/content/where.ts";
 import type { Link } from "./author.ts";
 
 export const FRAMES = "iframe,embed,object";

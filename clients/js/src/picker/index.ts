@@ -4,8 +4,8 @@
  * which an older console ignores. `records` lists the segments of `page` that name the author's records.
  */
 import type { Delivery } from "../types.ts";
-import { focused } from "../ui/target.ts";
-import { barePath, isHashRoute } from "../ui/where.ts";
+import { focused } from "../ui/host-page/target.ts";
+import { barePath, isHashRoute } from "../ui/content/where.ts";
 import { recogniseAuthor } from "./author.ts";
 import { ARROW_KEYS, isPickable, parentOf, pointedAt, readLinks, withWrapper } from "./elements.ts";
 import { describe } from "./selector.ts";

@@ -1,10 +1,10 @@
 /**
  * Chooses the selector that is most likely to find an element for every user, and checks it with the tours' lookup.
  */
-import { chooseTarget, findMatches } from "../ui/choose.ts";
-import { labelsOf } from "../ui/label.ts";
-import { reachOf } from "../ui/sight.ts";
-import { closest, findAll, isRendered } from "../ui/target.ts";
+import { chooseTarget, findMatches } from "../ui/tours/choose.ts";
+import { labelsOf } from "../ui/tours/label.ts";
+import { reachOf } from "../ui/host-page/sight.ts";
+import { closest, findAll, isRendered } from "../ui/host-page/target.ts";
 import { type Author, isPersonalText, isRecordId, segmentsOf } from "./author.ts";
 import { addressesOf, listCandidates } from "./candidates.ts";
 import { FRAMES, isPickable } from "./elements.ts";

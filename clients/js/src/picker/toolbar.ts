@@ -2,9 +2,9 @@
  * Draws the picker's toolbar and highlights. The host is an `engage-view`, so `isolateViews` hides its input from the
  * app, whose menus and dialogs therefore stay open.
  */
-import { make } from "../ui/dom.ts";
-import { isOpenPopover } from "../ui/overlays.ts";
-import { findAll } from "../ui/target.ts";
+import { make } from "../ui/frame/dom.ts";
+import { isOpenPopover } from "../ui/host-page/overlays.ts";
+import { findAll } from "../ui/host-page/target.ts";
 import { parentOf } from "./elements.ts";
 import type { Description } from "./selector.ts";
 import { createSheet, TOOLBAR_CSS } from "./styles.ts";

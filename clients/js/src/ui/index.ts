@@ -3,7 +3,7 @@
  */
 import { startTag } from "./tag.ts";
 
-export { fetchToken } from "../fetch-token.ts";
+export { fetchToken } from "../users/fetch-token.ts";
 export { connect } from "../index.ts";
 export { preview, type PreviewOptions } from "./preview.ts";
 export { show, type ShowOptions } from "./show.ts";

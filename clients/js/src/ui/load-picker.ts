@@ -3,7 +3,7 @@
  * already allows it.
  */
 import type { Delivery } from "../types.ts";
-import { complain } from "./complain.ts";
+import { complain } from "../platform/complain.ts";
 import { importPicker } from "./import-picker.ts";
 
 export const isPicker = ({ id, payload }: Delivery): boolean =>

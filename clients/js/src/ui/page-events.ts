@@ -3,7 +3,7 @@
  * `(window.engageEvents ??= []).push(["checkout", { total: 80 }])`.
  */
 import type { Engage } from "../types.ts";
-import { complain } from "./complain.ts";
+import { complain } from "../platform/complain.ts";
 
 type Call = Parameters<Engage["track"]>;
 

@@ -1,11 +1,11 @@
 /**
  * Draws a payload where it is put, as a person would see it: for those who write one. It tells no server, takes no focus, and begins again at its end.
  */
-import { createPanel } from "./panel.ts";
-import { canDraw, placeOf } from "./payload.ts";
-import { createSpeech, languages } from "./speech.ts";
+import { createPanel } from "./frame/panel.ts";
+import { canDraw, placeOf } from "./content/payload.ts";
+import { createSpeech, languages } from "./content/speech.ts";
 import { createView } from "./views.ts";
-import type { Subject } from "./view.ts";
+import type { Subject } from "./frame/view.ts";
 
 /** How to preview. */
 export interface PreviewOptions {

@@ -2,31 +2,31 @@
  * Shows what a client is offered: one thing in each slot, on the pages where it belongs. A view that waits for its page does not block its group.
  */
 import type { Delivery, Engage, Notice } from "../types.ts";
-import { accepting, mayOpen, usesCap } from "../view-gate.ts";
-import { watchActivity } from "./activity.ts";
-import { createAnnouncer } from "./announcer.ts";
-import { createAttempts } from "./attempts.ts";
-import { findBackdrop } from "./backdrop.ts";
-import { countDelay, delayLeftMs, delayMs } from "./delay.ts";
-import { heading, linkSchemes } from "./dom.ts";
-import { draftOf, pruneDrafts } from "./draft-storage.ts";
-import { isolateViews } from "./events.ts";
+import { accepting, mayOpen, usesCap } from "../deliveries/view-gate.ts";
+import { watchActivity } from "./host-page/activity.ts";
+import { createAnnouncer } from "./frame/announcer.ts";
+import { createAttempts } from "./queue/attempts.ts";
+import { findBackdrop } from "./host-page/backdrop.ts";
+import { countDelay, delayLeftMs, delayMs } from "./queue/delay.ts";
+import { heading, linkSchemes } from "./frame/dom.ts";
+import { draftOf, pruneDrafts } from "./drafts/draft-storage.ts";
+import { isolateViews } from "./frame/events.ts";
 import { isPicker, loadPicker } from "./load-picker.ts";
-import { routeLinks } from "./navigation.ts";
-import { asDelivery, NOTICE_WAIT_MS } from "./notice.ts";
-import { createOpener } from "./opener.ts";
-import { containerFor, mustYield, topOverlay } from "./overlays.ts";
-import { watchPageChanges } from "./page-changes.ts";
-import { createPanel, type Panel } from "./panel.ts";
-import { canDraw, isChecklist, type Payload, placeOf, pushesPage } from "./payload.ts";
-import { isRequestNotice, requestNotice, type RequestOutcome } from "./request-notice.ts";
-import { createSpeech, languages } from "./speech.ts";
-import { isBarred, openModal } from "./target.ts";
-import { isStopOn } from "./tour-pages.ts";
-import { displaces, hasEnded, inTurn, isAwaited } from "./turns.ts";
-import type { View } from "./view.ts";
+import { routeLinks } from "./host-page/navigation.ts";
+import { asDelivery, NOTICE_WAIT_MS } from "./queue/notice.ts";
+import { createOpener } from "./queue/opener.ts";
+import { containerFor, mustYield, topOverlay } from "./host-page/overlays.ts";
+import { watchPageChanges } from "./host-page/page-changes.ts";
+import { createPanel, type Panel } from "./frame/panel.ts";
+import { canDraw, isChecklist, type Payload, placeOf, pushesPage } from "./content/payload.ts";
+import { isRequestNotice, requestNotice, type RequestOutcome } from "./queue/request-notice.ts";
+import { createSpeech, languages } from "./content/speech.ts";
+import { isBarred, openModal } from "./host-page/target.ts";
+import { isStopOn } from "./tours/tour-pages.ts";
+import { displaces, hasEnded, inTurn, isAwaited } from "./queue/turns.ts";
+import type { View } from "./frame/view.ts";
 import { createView } from "./views.ts";
-import { belongs, exceptions, pageOf } from "./where.ts";
+import { belongs, exceptions, pageOf } from "./content/where.ts";
 
 /** How to show. */
 export interface ShowOptions {

@@ -2,11 +2,11 @@
  * Runs a client and the views for the signed-in user, and replaces both when the user changes. The script tag uses this.
  */
 import type { Engage, RequestResult, State } from "../types.ts";
-import { type GetToken, watchUser } from "../user-watch.ts";
+import { type GetToken, watchUser } from "../users/user-watch.ts";
 import { connect, type VisitorOptions } from "../visitors.ts";
-import { withCalls } from "../with-calls.ts";
-import { complain } from "./complain.ts";
-import { clearDrafts } from "./draft-storage.ts";
+import { withCalls } from "../users/with-calls.ts";
+import { complain } from "../platform/complain.ts";
+import { clearDrafts } from "./drafts/draft-storage.ts";
 import { show, type ShowOptions } from "./show.ts";
 
 /** The pause before replacing a client that closed as `merged` or `other_user`. It doubles each time. */

@@ -1,9 +1,9 @@
 /**
  * Finds the script tag by the URL of its module, and starts the views with its settings. Errors are logged, not thrown.
  */
-import { fetchToken } from "../fetch-token.ts";
+import { fetchToken } from "../users/fetch-token.ts";
 import type { Engage } from "../types.ts";
-import { complain } from "./complain.ts";
+import { complain } from "../platform/complain.ts";
 import { trackPageEvents } from "./page-events.ts";
 import { start } from "./start.ts";
 

@@ -1,11 +1,11 @@
 /**
  * Which view draws which kind.
  */
-import { createChecklist } from "./checklist.ts";
-import { createMessage } from "./message.ts";
-import { createSurvey } from "./survey.ts";
-import { createTour } from "./tour.ts";
-import type { Stage, View } from "./view.ts";
+import { createChecklist } from "./checklists/checklist.ts";
+import { createMessage } from "./frame/message.ts";
+import { createSurvey } from "./surveys/survey.ts";
+import { createTour } from "./tours/tour.ts";
+import type { Stage, View } from "./frame/view.ts";
 
 const KINDS: Readonly<Record<string, (stage: Stage) => View>> = { survey: createSurvey, tour: createTour, "engage.checklist": createChecklist };
 

@@ -2,9 +2,9 @@
  * The messages between the WebView renderer and the app that hosts it, as described in docs/reference/webview-bridge.md.
  * Both sides ignore unknown types and fields, so the version changes only if a message changes its meaning.
  */
-import type { Draft as SurveyDraft } from "../ui/draft.ts";
-import { canDraw, isChecklist, type Message, type Slot, type Survey } from "../ui/payload.ts";
-import type { Key, OfferMessage, ProgressMessage, Revised, UpdateMessage, WithdrawMessage } from "../wire.ts";
+import type { Draft as SurveyDraft } from "../ui/drafts/draft.ts";
+import { canDraw, isChecklist, type Message, type Slot, type Survey } from "../ui/content/payload.ts";
+import type { Key, OfferMessage, ProgressMessage, Revised, UpdateMessage, WithdrawMessage } from "../protocol/wire.ts";
 
 export const BRIDGE_VERSION = 1;
 

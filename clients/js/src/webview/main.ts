@@ -1,11 +1,11 @@
 /**
  * The entry point of the WebView renderer. It shows one view at a time, and exchanges messages only with its host.
  */
-import { linkSchemes } from "../ui/dom.ts";
-import { isolateViews } from "../ui/events.ts";
-import { slotOf } from "../ui/payload.ts";
-import { requestNotice } from "../ui/request-notice.ts";
-import { keyOf } from "../wire.ts";
+import { linkSchemes } from "../ui/frame/dom.ts";
+import { isolateViews } from "../ui/frame/events.ts";
+import { slotOf } from "../ui/content/payload.ts";
+import { requestNotice } from "../ui/queue/request-notice.ts";
+import { keyOf } from "../protocol/wire.ts";
 import { BRIDGE_VERSION, type Configure, type HostMessage, isRenderable, type Offer, type RendererMessage } from "./bridge.ts";
 import { type OpenView, openView } from "./open-view.ts";
 import { adaptStyles, setColorScheme, setTextScale } from "./styles.ts";

@@ -1,15 +1,15 @@
 /**
  * Shows one banner, toast, modal or survey, and reports the user's actions and the view's size to the host.
  */
-import { heading, listen } from "../ui/dom.ts";
-import type { DraftStore, Draft as SurveyDraft } from "../ui/draft.ts";
-import { createMessage } from "../ui/message.ts";
-import { createPanel } from "../ui/panel.ts";
-import { type Payload, slotOf } from "../ui/payload.ts";
-import { createSpeech, type Speech } from "../ui/speech.ts";
-import { createSurvey } from "../ui/survey.ts";
-import type { Subject } from "../ui/view.ts";
-import type { ProgressMessage, UpdateMessage } from "../wire.ts";
+import { heading, listen } from "../ui/frame/dom.ts";
+import type { DraftStore, Draft as SurveyDraft } from "../ui/drafts/draft.ts";
+import { createMessage } from "../ui/frame/message.ts";
+import { createPanel } from "../ui/frame/panel.ts";
+import { type Payload, slotOf } from "../ui/content/payload.ts";
+import { createSpeech, type Speech } from "../ui/content/speech.ts";
+import { createSurvey } from "../ui/surveys/survey.ts";
+import type { Subject } from "../ui/frame/view.ts";
+import type { ProgressMessage, UpdateMessage } from "../protocol/wire.ts";
 import type { Draft, Offer, RenderablePayload, RendererMessage, ViewEvent } from "./bridge.ts";
 import { naturalHeight } from "./styles.ts";
 

@@ -2,8 +2,8 @@
  * Adapts the views' styles to a WebView: touch targets of 44 px, the host's insets, colour scheme and text size, and a
  * viewport that may be no taller than the view.
  */
-import type { Slot } from "../ui/payload.ts";
-import { sheet } from "../ui/styles.ts";
+import type { Slot } from "../ui/content/payload.ts";
+import { sheet } from "../ui/frame/styles.ts";
 
 /** The space around a floating panel. It also holds the panel's shadow, which the WebView would clip. */
 const GAP_PX = 8;

@@ -1,4 +1,4 @@
-// The colours that a theme results in, and its checks. The rules follow clients/js/src/ui/theme.ts.
+// The colours that a theme results in, and its checks. The rules follow clients/js/src/ui/frame/theme.ts.
 
 import type { Problem } from "@/ui/Field";
 import { at, type Binding } from "../binding";

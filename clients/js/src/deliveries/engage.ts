@@ -1,0 +1,326 @@
+/** One page's client. It talks to the device, which runs in this tab or in the leader tab. */
+import { createRequests } from "./defer-requests.ts";
+import { createDelivery, type Shown } from "./delivery.ts";
+import { createEmitter } from "../platform/emitter.ts";
+import { findEnvironment } from "../platform/environment.ts";
+import { failure } from "../platform/error.ts";
+import type { Presence, QueuedEvent, Status, ToTab, Word } from "../protocol/hub.ts";
+import { type LifeCycle, watchLifeCycle } from "../platform/life-cycle.ts";
+import { createOfferHandlers } from "./offers.ts";
+import { type Pending, rejectPending, reportSaved, settlePending } from "./pending.ts";
+import { whenReady } from "./ready.ts";
+import { detectInvalidToken, detectRejectedToken } from "./rejected-token.ts";
+import { createRequester } from "./requester.ts";
+import { createTabs, type Tabs } from "../tabs/tabs.ts";
+import { createTracker } from "./tracker.ts";
+import type { Confirmed, Connect, Delivery, Engage, Events, WithdrawReason } from "../types.ts";
+import { usesCap, type ViewListener } from "./view-gate.ts";
+import { createAllows, isAllowed } from "./when.ts";
+import { type ConfirmedMessage, keyOf, type OfferMessage } from "../protocol/wire.ts";
+import { confirmedOf } from "../protocol/words.ts";
+
+/** How long a view may be away, and come back, before others are let in. */
+const UNHEARD_MS = 1_000;
+
+/** Starts a client. It connects by itself, and again after every loss, until it is closed. */
+export const connect: Connect = (options) => {
+  const environment = findEnvironment(options.environment);
+  const { setTimeout, now, random, document } = environment;
+  const { on, has, emit } = createEmitter<Events>();
+  /** On the screen, by key. */
+  const screen = new Map<string, Shown>();
+  /** Offered, and waiting for room, or for somebody who listens. */
+  const queue = new Map<string, OfferMessage>();
+  /** What was released waits for more than room: for a look. */
+  const released = new Set<string>();
+  let canDefer: boolean | undefined;
+  const pending: Pending = new Map();
+  let said = 0;
+  let visible = options.visible ?? "page";
+  let isSeen: boolean | undefined;
+  /** The device has no connection that is known to be alive, though it counts as open. */
+  let isResting: boolean | undefined;
+  /** When the person last came to this page, or took to its window. */
+  let usedAt = 0;
+  /** None before somebody listens: what is made while something is rendered may never be used. */
+  let tabs: Tabs | undefined;
+  let page: LifeCycle | undefined;
+  let isClosed = false;
+
+  const refresh = (): void => {
+    engage.deliveries = [...screen.values()].map((shown) => shown.delivery);
+    emit("change");
+  };
+
+  /** Who doesn't listen shows nothing: others shall. */
+  const isVisible = (): boolean => (has("offer") || has("notice")) && (visible === "page" ? !!page?.isVisible() : visible);
+
+  /** How this page is; `whole`: to one that knows nothing of it. */
+  const presence = (whole?: boolean): Presence => {
+    const open = [...[...screen.values()].map((shown) => shown.offer()), ...queue.values()].filter((offer) => !!offer);
+    const words = [...pending].map(([n, [word]]) => [n, word] as const);
+    const waiting = [...queue.keys(), ...[...screen.keys()].filter((key) => screen.get(key)?.isWaiting())];
+    const unanswered = whole && { open, words, events: tracker.unanswered(), requested: requester.unanswered() };
+    return { type: "here", visible: (isSeen = isVisible()), usedAt, open: [], words: [], waiting, requests: [...requests.values()], device: engage.device, ...unanswered };
+  };
+
+  /** Tells the device what is on the screen. Later: it may be in the midst of handing out something. */
+  const stands = (): void => void Promise.resolve().then(() => isClosed || tabs?.post({ ...presence(), isBeat: true }));
+
+  const { requests, setDeferred, askToResume, granted } = createRequests(random, stands);
+  const submit = (queued: QueuedEvent): void => {
+    (tabs ?? listened())?.submit(queued);
+    emit("track", queued.event);
+  };
+  const tracker = createTracker(environment, () => engage.state, submit, (error) => emit("error", error));
+  const { allows, recheckHeld } = createAllows(() => engage, options);
+  const checkRejection = detectRejectedToken((error) => {
+    if (has("error")) emit("error", error);
+    else console.error(`engage: ${error.message}`);
+  });
+  const checkTokenFormat = detectInvalidToken((message) => has("error") || console.error(`engage: ${message}`));
+
+  const requester = createRequester(environment, (request) => {
+    // The tab that was used last gets the offer.
+    usedAt = now();
+    if (engage.state.name === "closed") abandon(engage.state.code);
+    else listened()?.post({ ...presence(), requested: [request] });
+  });
+
+  /** Returns whether a delivery may be shown now. */
+  const resume = (offer: OfferMessage, missing?: number): boolean => !(askToResume(offer, missing) && canDefer);
+
+  /** What comes into view, or is loaded, beside the window that has the focus is not in use. */
+  const used = (): void => {
+    if (document?.hasFocus?.() !== false) usedAt = now();
+    tabs?.post(presence());
+  };
+
+  const looked = (): void => {
+    // Until the device says how it is: after a long sleep nobody knows what another one has shown.
+    isResting = true;
+    tabs?.flush(); // A hidden page can be frozen or killed without another event.
+    used();
+    engage.look();
+  };
+
+  const restored = (): void => {
+    usedAt = now();
+    tabs?.back();
+    engage.look();
+  };
+
+  const listened = (): Tabs | undefined => {
+    if (isClosed) return undefined;
+    if (!tabs) {
+      used();
+      page = watchLifeCycle(environment, { onVisibility: looked, onActivity: used, onLeave: () => tabs?.leave(), onRestore: restored });
+      tabs = createTabs(options, environment, { pageState: page.pageState, told, presence });
+    } else if (isSeen !== isVisible()) looked();
+    show();
+    return tabs;
+  };
+
+  const leave = (key: string): void => {
+    screen.delete(key);
+    refresh();
+    show();
+  };
+
+  /** Nothing is shown by a client that is closed. What was said is kept for the next time, but nobody here will hear of it. */
+  const abandon = (code: string): void => {
+    queue.clear();
+    for (const key of screen.keys()) withdraw(key, "closed");
+    rejectPending(pending, code);
+    tracker.abandon(code);
+    requester.abandon(code);
+  };
+
+  const say = (word: Word, onSaved: () => void): Promise<Confirmed> =>
+    new Promise((resolve, reject) => {
+      pending.set(++said, [word, resolve, reject, onSaved]);
+      if (engage.state.name === "closed") abandon(engage.state.code);
+      else tabs?.post({ type: "say", n: said, word });
+      refresh();
+    });
+
+  /** An offer that nothing draws would hold the cap until it expires. */
+  const isAccepted = (delivery: Delivery): boolean =>
+    !usesCap(delivery) || has("offer", ({ accepts }: ViewListener) => accepts?.(delivery.payload) ?? true);
+
+  /** The most important of what waits and belongs here now. */
+  const next = (): Shown | undefined => {
+    for (const [key, message] of [...queue].sort(([, one], [, other]) => +!!other.requested - +!!one.requested || other.priority - one.priority)) {
+      const shown: Shown = createDelivery(message, {
+        say,
+        stands,
+        defer: (missing) => void (screen.get(key) === shown && setDeferred(shown.offer() || message, true, missing)),
+        resume: (missing) => screen.get(key) === shown && resume(shown.offer() || message, missing),
+        left(isForNow) {
+          const offer = isForNow && shown.offer();
+          // What was released, and is dismissed all the same, does not come back.
+          if (released.has(key)) queue.delete(key);
+          if (screen.get(key) !== shown) return;
+          if (offer) {
+            queue.set(key, offer);
+            released.add(key);
+            setDeferred(offer, true);
+            stands();
+          } else requests.delete(key);
+          leave(key);
+        },
+      });
+      const belongs = !released.has(key) && isAccepted(shown.delivery) && isAllowed(engage, options, shown.delivery);
+      if (!belongs) setDeferred(message, true);
+      if (!belongs || !resume(message)) continue;
+      queue.delete(key);
+      screen.set(key, shown);
+      return shown;
+    }
+    return undefined;
+  };
+
+  const canShow = (): boolean => has("offer") && isVisible() && screen.size < (options.show ?? Infinity);
+
+  /** Set between a delivery's `change` and its `offer`. A listener's `look` must not show the next one first. */
+  let isAnnouncing = false;
+
+  /** Shows waiting offers, but only once the connection has caught up: another device may have shown them. */
+  const show = (): void => {
+    if (isAnnouncing) return;
+    while (engage.state.name === "open" && !isResting && canShow()) {
+      const shown = next();
+      if (!shown) return;
+      isAnnouncing = true;
+      refresh();
+      isAnnouncing = false;
+      emit("offer", shown.delivery);
+      stands();
+    }
+    // An offer that waits in a hidden or full page must not block its group.
+    if (!canShow()) for (const offer of queue.values()) if (offer.resume === "after_grant") setDeferred(offer, true);
+  };
+
+  const withdraw = (key: string, reason: WithdrawReason, mayFinish?: boolean): void => {
+    const shown = screen.get(key);
+    queue.delete(key);
+    requests.delete(key);
+    if (!shown || (mayFinish && shown.outlastsQuota())) return;
+    screen.delete(key);
+    shown.withdrawn(reason);
+    if (reason === "expired") emit("expire", shown.delivery);
+    emit("withdraw", { delivery: shown.delivery, reason });
+    leave(key);
+  };
+
+  const { offered, change } = createOfferHandlers(screen, queue, released, setDeferred, show, refresh, emit);
+
+  const confirmed = (message: ConfirmedMessage): void => {
+    const key = keyOf(message);
+    const confirmed = confirmedOf(message);
+    const shown = screen.get(key);
+    const leaves = shown?.confirmed(confirmed, message.data);
+    emit("confirm", confirmed);
+    if (confirmed.settled) {
+      queue.delete(key);
+      requests.delete(key);
+    }
+    // `yours` refers to the device, so it is also true if another tab has finished the delivery.
+    const hasEndedElsewhere = confirmed.settled && (!confirmed.yours || (leaves && !shown?.isDone()));
+    if (hasEndedElsewhere) withdraw(key, confirmed.state === "expired" || confirmed.state === "withdrawn" ? confirmed.state : "done_elsewhere");
+    else if (leaves) leave(key);
+    refresh();
+  };
+
+  const status = ({ isResting: rests, canDefer: defers, ...next }: Pick<Status, "state" | "isResting" | "canDefer">): void => {
+    const before = JSON.stringify(engage.state);
+    isResting = rests;
+    canDefer = defers;
+    const { state } = Object.assign(engage, next);
+    if (state.name === "closed") abandon(state.code);
+    if (before !== JSON.stringify(state)) emit("state", state);
+    checkRejection(state);
+    checkTokenFormat(state);
+    emit("change");
+    show();
+  };
+
+  const told = (message: ToTab): void => {
+    if (isClosed) return;
+    switch (message.type) {
+      case "offer":
+        return offered(message);
+      case "withdraw":
+        return withdraw(keyOf(message), message.reason, message.may_finish);
+      case "progress":
+      case "update":
+        return change(message);
+      case "confirm":
+        return confirmed(message);
+      case "grant":
+        if (!granted(message)) return;
+        screen.get(keyOf(message))?.granted();
+        return show();
+      case "answer":
+        return settlePending(pending, message.n, message.answer, (error) => emit("error", error));
+      case "saved":
+        return reportSaved(pending, message.n);
+      case "tracked":
+        return tracker.settle(message);
+      case "requested":
+        return requester.settle(message);
+      case "notice":
+        return emit("notice", { id: message.id, payload: message.payload, at: message.at, seen: () => tabs?.post({ type: "seen", id: message.id }) });
+      case "window":
+      case "message":
+        return emit(message.type, message.event);
+      case "status":
+        return status(message.status);
+      case "error":
+        return emit("error", failure(message.code, message.message, message.retry));
+    }
+  };
+
+  const engage: { -readonly [Name in keyof Engage]: Engage[Name] } = {
+    state: { name: "connecting", url: [options.url].flat()[0] as string, transport: "websocket" },
+    user: undefined,
+    device: "",
+    pending: 0,
+    deliveries: [],
+    ready: () => whenReady(engage),
+    track: tracker.track,
+    request: requester.request,
+    on(name, listener) {
+      const undo = on(name, listener);
+      // Not before the caller has its undo, and all others listen who begin now.
+      void Promise.resolve().then(listened);
+      return () => {
+        undo();
+        setTimeout(listened, UNHEARD_MS);
+      };
+    },
+    allows,
+    look() {
+      released.clear();
+      show();
+      emit("look");
+      // A `change` listener may call `look`, so an unconditional event would loop.
+      if (recheckHeld()) emit("change");
+    },
+    setVisible(next) {
+      visible = next;
+      looked();
+    },
+    isVisible,
+    disconnect: () => tabs?.disconnect(),
+    reconnect: () => void (isClosed || tabs?.post({ type: "reconnect" })),
+    async close() {
+      isClosed = true;
+      page?.stop();
+      const saved = tabs?.close();
+      status({ state: { name: "closed", code: "closed", reason: "closed" } });
+      await saved;
+    },
+  };
+  return engage;
+};

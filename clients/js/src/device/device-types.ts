@@ -1,0 +1,34 @@
+/**
+ * The interface between a device and the tab that runs it.
+ */
+import type { FromTab, Presence, QueuedEvent, ToTab } from "../protocol/hub.ts";
+import type { Line } from "../connection/line.ts";
+
+export interface DeviceEvents {
+  isCached(): boolean;
+  /** Returns the device ID for the browser's generated ID. They differ if each tab is a separate device. */
+  ownId(browserId: string): Promise<string>;
+  /** Resolves when this device may speak for the user and device that the name stands for, with what is to be done before it connects. That tells whether another one led before. */
+  lead(name: string): Promise<() => Promise<boolean> | undefined>;
+  tell(tab: string, message: ToTab): void;
+  /** This tab's token is gone, or no good. That says nothing of the others': they go on without it. */
+  resign(): void;
+}
+
+export interface Device {
+  readonly line: Line;
+  /** A tab says something. */
+  receive(from: string, message: FromTab): void;
+  /** Stores and sends an event that was tracked in this tab. */
+  submit(event: QueuedEvent): void;
+  /** Sends the unconfirmed messages by beacon: those of `tab` if it is given, and otherwise the device's. */
+  flush(tab?: Presence): void;
+  /** Others go on: what is kept is in the storage, what is shown is known to the tabs. */
+  forget(): void;
+  /** Disconnects and forgets everything, so that another tab can lead. A cached page also releases the stores. */
+  stepDown(): void;
+  /** Resumes after the back/forward cache. The device rejoins its tabs and reads the store without waiting for a token. */
+  wake(): void;
+  /** Ends it; resolves when what is kept is kept. */
+  close(): Promise<void>;
+}

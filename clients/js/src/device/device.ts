@@ -1,0 +1,292 @@
+/**
+ * This device, as the server knows it: one line, one outbox, whatever is on the screens of its tabs. Where tabs act as one device, one of them runs it; each tab talks to it
+ * by `FromTab` and hears `ToTab`.
+ */
+import { sendByBeacon } from "./beacon.ts";
+import { inTime } from "../platform/deadline.ts";
+import { createDeferrals } from "./deferrals.ts";
+import type { Device, DeviceEvents } from "./device-types.ts";
+import type { Found } from "../platform/environment.ts";
+import { createEventQueue, type EventQueue } from "./event-queue.ts";
+import { buildHello } from "../protocol/hello.ts";
+import { ALL, type QueuedEvent } from "../protocol/hub.ts";
+import { createLine, type Line } from "../connection/line.ts";
+import { type Answer, createOutbox, fitting, isDismissal, messageOf, type Word } from "../protocol/outbox.ts";
+import { createResponseDeadline } from "./overdue.ts";
+import { BURST, PACE_MS, PER_MS, RESERVED, RETRY_MS } from "../protocol/pacing.ts";
+import { createRequestQueue } from "./request-queue.ts";
+import { createScreen } from "./screen.ts";
+import { createSession } from "./session.ts";
+import { CLOSE_MS, openStore } from "../storage/storage.ts";
+import type { Options, State } from "../types.ts";
+import { type ClientMessage, type Key, keyOf, type ServerMessage, sizeOf } from "../protocol/wire.ts";
+import { redacted, windowOf } from "../protocol/words.ts";
+
+export function createDevice(options: Options, environment: Found, host: DeviceEvents): Device {
+  const { isCached, tell, resign } = host;
+  const { now, random, setTimeout, clearTimeout } = environment;
+  let outbox = createOutbox();
+  let screen = createScreen(outbox, tell);
+  let state: State | undefined;
+  /** None: the node can't take now what has no answer of its own. Nobody knows whether that is this or the token: both are said again. */
+  let toldVisible: boolean | undefined = true;
+  let helloRefs: number[] = [];
+  const deferrals = createDeferrals(environment, () => void pump());
+  let canRequest: boolean | undefined;
+  let pumpTimer: unknown;
+  let budget = BURST;
+  let budgetAt = now();
+
+  const failed = (code: string, thrown: unknown, retry = true): void => tell(ALL, { type: "error", code, message: `${thrown}`, retry });
+  const store = openStore(environment, options.storage, (thrown) => failed("storage", thrown), isCached);
+  const newQueue = (): EventQueue => createEventQueue(environment, store, (result) => tell(ALL, result), () => void pump());
+  let events = newQueue();
+  const requests = createRequestQueue(environment, (result) => tell(ALL, result));
+  const session = createSession(options, random, store, host, (words, stored, eventKeys) => {
+    events.restore(eventKeys, stored);
+    // The same step said in this page is newer.
+    for (const word of [...(words as Word[]), ...outbox.words()]) outbox.add(word);
+    save();
+  });
+  const unconfirmed = (): number => outbox.size() + events.size() + requests.size();
+  const deadline = createResponseDeadline(environment, () => session.outboxKeys && state?.name !== "closed" && unconfirmed(), () => {
+    flush();
+    // The ping detects a dead connection. On a live one, the resend gets a response.
+    if (line.phase() === "open") line.resume();
+    for (const entry of outbox.unsent(0)) entry.sent = 0;
+    events.resend();
+    requests.resend();
+    save(); // The last write may have failed.
+    void pump();
+  });
+
+  const status = (tab = ALL): void => {
+    if (state) tell(tab, { type: "status", status: { state, user: session.userId, device: session.deviceId, pending: outbox.size(), isResting: !line.isSure(), canDefer: true } });
+  };
+
+  const save = (): void => {
+    status();
+    session.saveOutbox(outbox.words);
+  };
+
+  const pumpIn = (ms = RETRY_MS * (1 + random())): void => {
+    clearTimeout(pumpTimer as never);
+    pumpTimer = setTimeout(() => {
+      outbox.again();
+      requests.resend();
+      void pump();
+    }, ms);
+  };
+
+  /** What is to be said now, as fast as it may leave. */
+  const due = (): ClientMessage[] => {
+    budget = Math.min(BURST, budget + (now() - budgetAt) * PER_MS);
+    budgetAt = now();
+    const messages: ClientMessage[] = [];
+    if (toldVisible === undefined) messages.push({ type: "token", token: session.bearer });
+    if (screen.isVisible() !== toldVisible) messages.push({ type: "visible", visible: (toldVisible = screen.isVisible()) });
+    const entries = outbox.unsent(line.count());
+    const leaving = fitting(entries.slice(0, Math.max(0, budget - messages.length)), 0, messageOf);
+    for (const entry of leaving) {
+      entry.sent = line.count();
+      messages.push({ ...messageOf(entry), ref: entry.ref });
+    }
+    if (entries.length > leaving.length) pumpIn(PACE_MS);
+    // A request follows its delivery's acks, so that spacing starts before the server offers the next delivery of the group.
+    const canDefer = (request: Key): boolean => !entries.length && messages.length + 1 <= budget && !outbox.ack(request);
+    deferrals.sendDue(screen.requests(), (request) => canDefer(request) && !!messages.push({ ...request }));
+    // The result of a request for a campaign depends on whether its last delivery has settled.
+    if (!outbox.size()) messages.push(...requests.nextBatch(canRequest));
+    messages.push(...events.nextBatch(line.count(), budget - messages.length - RESERVED, sizeOf(JSON.stringify(messages))));
+    budget -= messages.length;
+    return messages;
+  };
+
+  /** Sends what waits. A stream rests only when all has its answer, also that nobody looks: others shall have what was shown here. */
+  const pump = async (hasNew?: boolean): Promise<void> => {
+    deadline.update(hasNew);
+    if (line.phase() === "open") await line.send(due());
+    rest();
+  };
+
+  const say = (from: string, n: number, word: Word): void => {
+    outbox.add(word, (answer) => tell(from, { type: "answer", n, answer }));
+    session.markUnsaved(from, n);
+    save();
+    // The page goes, perhaps, or is hidden and may be killed: this is the last that is heard of it.
+    if (line.phase() === "paused" || screen.tabs.get(from)?.visible === false) flush(outbox.words().filter((one) => keyOf(one) === keyOf(word)), []);
+    void pump(true);
+  };
+
+  const answered = (answer: Answer, ref: number | undefined): void => {
+    const entry = outbox.find(ref);
+    if (answer.type === "confirm") {
+      const message = { ...answer, data: entry?.step === answer.step && answer.stored !== false ? entry.data : undefined };
+      screen.confirmed(message, !!entry && isDismissal(entry));
+      tell(ALL, message);
+      // An ack ends a deferral at the server.
+      deferrals.repeat(answer);
+    } else if (answer.retry) {
+      pumpIn();
+    } else if (!entry?.waiting.length) {
+      // Nobody else hears of it.
+      failed(answer.code, answer.message, false);
+    }
+    outbox.answer(answer, ref);
+    deadline.restart();
+    save();
+    screen.place();
+    if (requests.size()) void pump();
+  };
+
+  const forget = (): void => {
+    outbox = createOutbox();
+    screen = createScreen(outbox, tell);
+    events.cancel();
+    events = newQueue();
+    requests.clear();
+  };
+
+  const hello = (token: string): ClientMessage => {
+    outbox.again();
+    deferrals.reset();
+    requests.resend();
+    toldVisible = screen.isVisible();
+    const [message, refs] = buildHello(options, { token, device: session.deviceId, visible: toldVisible, open: screen.open() }, outbox.unsent(line.count()));
+    helloRefs = refs;
+    return message;
+  };
+
+  const heard = (message: ServerMessage): void => {
+    if (message.type === "requested") screen.place(message.result === "offered" && message.id);
+    if (/^(tracked|requested|error)$/.test(message.type) && (events.respond(message as never) || requests.respond(message as never))) {
+      deadline.restart();
+      return void pump();
+    }
+    switch (message.type) {
+      case "offer":
+        // The offer may wait for hours before a tab shows it.
+        if (message.ends_in_ms !== undefined) message.endsAt = now() + message.ends_in_ms;
+        screen.hold(message);
+        deferrals.repeat(message);
+        return screen.place();
+      case "grant":
+        deferrals.granted(message);
+        return tell(ALL, message);
+      case "confirm":
+        return answered(message, message.ref);
+      case "error":
+        if (message.ref !== undefined) return answered(message, message.ref);
+        if (message.retry) toldVisible = void pumpIn();
+        return failed(message.code, message.message, message.retry);
+      case "withdraw":
+        return void (screen.release(message) && tell(ALL, message));
+      case "progress":
+      case "update":
+        return void (screen.change(message) && tell(ALL, message));
+      case "notice":
+        return void (screen.isNewNotice(message, now()) && tell(screen.active() ?? ALL, message));
+      case "pong":
+        return status();
+      case "window":
+        return tell(ALL, { type: "window", event: windowOf(message.window) });
+    }
+  };
+
+  const flush = (words = outbox.words(), tracked: readonly QueuedEvent[] = events.unanswered()): void => {
+    if (session.bearer && session.deviceId) sendByBeacon(environment, line.url(), identity(), words, tracked);
+  };
+
+  const identity = (): object => ({ token: session.bearer, device: session.deviceId });
+
+  /** A browser has six connections to a host of HTTP/1.1, for all its tabs. A stream takes one for itself: not while nobody looks, and nothing is to be said. */
+  const rest = (): void => {
+    const rests = line.phase() === "paused";
+    if (state?.name !== "open" || state.transport !== "stream" || rests !== (screen.isVisible() || unconfirmed() > 0)) return;
+    if (rests) return line.restart();
+    line.rest();
+    status();
+  };
+
+  const line: Line = createLine(options, environment, store, {
+    state(next) {
+      state = next;
+      // It counts for the person, whatever their id is now.
+      if (next.name === "closed" && next.code === "merged") flush();
+      // These depend on the token, and another tab may have a better one.
+      if (next.name === "closed" && ["unauthorized", "token_expired", "other_user", "forbidden"].includes(next.code)) resign();
+      status();
+      void pump();
+    },
+    identify: async (token) => (session.accept(token) ? session.load() : line.finish("other_user", "")),
+    hello,
+    welcome({ acks, dismissals = [], features }) {
+      canRequest = features?.includes("request");
+      [...acks, ...dismissals].forEach((answer, index) => answered(answer, helloRefs[index]));
+    },
+    message: heard,
+    traffic: (direction, message) => tell(ALL, { type: "message", event: { direction, at: now(), message: redacted(message) } }),
+    failed: (thrown) => failed("no_token", thrown),
+    identity,
+  });
+
+  return {
+    line,
+    receive(from, message) {
+      if (message.type === "say") say(from, message.n, message.word);
+      else if (message.type === "reconnect") line.restart();
+      else if (message.type === "seen") {
+        // Worth nothing late: without a connection it is not said.
+        if (line.phase() === "open") line.send([message]);
+      } else {
+        if (message.type === "here") {
+          const { visible, usedAt = now(), open, waiting = [], words, isBeat } = message;
+          session.deviceId ||= message.device;
+          screen.tabs.set(from, { visible, usedAt });
+          // A restored page may show a delivery that has ended since. Only a hello can find that out.
+          if (open.filter((offer) => screen.adopt(offer, from)).length && /^open/.test(line.phase())) line.restart();
+          screen.setTabState(from, waiting, message.requests ?? []);
+          for (const [n, word] of words) say(from, n, word);
+          events.enqueue(message.events ?? []);
+          requests.enqueue(message.requested ?? []);
+          // Somebody is there: a good time to see whether the connection is alive.
+          if (!isBeat) line.resume();
+          status(from);
+        } else if (screen.tabs.delete(from)) {
+          // The person may have signed out there.
+          line.renew();
+        }
+        screen.place();
+        void pump();
+      }
+    },
+    submit(event) {
+      events.enqueue([event]);
+      if (line.phase() === "paused") flush([], [event]);
+      void pump(true);
+    },
+    flush(tab) {
+      session.deviceId ||= tab?.device ?? "";
+      flush(tab?.words.map(([, word]) => word), tab?.events);
+    },
+    forget,
+    stepDown() {
+      line.pause();
+      forget();
+      session.unload();
+      if (isCached()) store.suspend();
+    },
+    wake() {
+      const isSignedIn = session.bearer && line.phase() !== "closed";
+      session.unload();
+      line.restart();
+      if (isSignedIn) void session.load();
+    },
+    async close() {
+      clearTimeout(pumpTimer as never);
+      deferrals.reset();
+      line.finish("closed", "");
+      await inTime(environment, CLOSE_MS, store.flushed()).catch(() => {});
+    },
+  };
+}

@@ -1,0 +1,211 @@
+/**
+ * The messages of the client protocol (CONTRACT §8), as they stand on the wire, and what their codes mean. Nothing is sent here.
+ */
+import type { DeliveryState, RequestResult, WithdrawReason } from "../types.ts";
+
+/** What names a delivery. */
+export interface Key {
+  readonly id: string;
+  readonly window: string;
+}
+
+/** A delivery with the payload that somebody has of it. */
+export interface Revised extends Key {
+  /** Of the payload: higher after each edit. Without one it is 0. */
+  readonly revision?: number;
+}
+
+export interface OfferMessage extends Revised {
+  readonly type: "offer";
+  readonly scope: "user" | "device";
+  readonly offer: number;
+  readonly step: number;
+  readonly steps: number;
+  readonly settle_on: "shown" | "completed";
+  readonly data: unknown;
+  readonly payload: unknown;
+  readonly priority: number;
+  readonly expires_in_ms: number;
+  readonly at: number;
+  readonly variant?: string;
+  readonly test?: boolean;
+  readonly requested?: boolean;
+  /** The global cap applies, and counts the offer unless it is deferred. */
+  readonly capped?: boolean;
+  readonly round?: string;
+  readonly repeats_after_ms?: number;
+  /** The time until a banner, toast or modal must leave the screen. */
+  readonly ends_in_ms?: number;
+  /** Set by the device, not by the server: the local time at which `ends_in_ms` runs out. */
+  endsAt?: number;
+  /** When the delivery may be shown after deferring it. Absent if the server does not support deferring. */
+  readonly resume?: "immediately" | "after_grant";
+  /** Set by the device, not by the server: another tab has deferred the delivery. */
+  readonly deferred?: boolean;
+}
+
+/** Defers a held delivery, or asks to resume it. */
+export interface DeferMessage extends Key {
+  readonly type: "defer";
+  readonly deferred: boolean;
+  /** Echoed in the grant. */
+  readonly request: number;
+  /** The step whose target did not appear. Older servers ignore it. */
+  readonly missing?: number;
+}
+
+/** The `defer` with this request number has taken effect. */
+export interface GrantMessage extends Key {
+  readonly type: "grant";
+  readonly request: number;
+}
+
+export interface ConfirmMessage extends Key {
+  readonly type: "confirm";
+  readonly step: number;
+  readonly steps: number;
+  readonly state: DeliveryState;
+  readonly yours: boolean;
+  /** Absent if the server is older than 0.3.0. */
+  readonly settled?: boolean;
+  /** Whether the message's data was stored. Absent without data, or if the server is older than 0.3.0. */
+  readonly stored?: boolean;
+  readonly at: number;
+  readonly ref?: number;
+}
+
+/** A confirm, with what the ack said that it confirms. */
+export type ConfirmedMessage = ConfirmMessage & { readonly data?: unknown };
+
+/** The server has accepted the `track` with this `ref`. */
+export interface TrackedMessage {
+  readonly type: "tracked";
+  readonly ref?: number;
+}
+
+/** The response to a `request` for a campaign. */
+export interface RequestedMessage {
+  readonly type: "requested";
+  readonly id: string;
+  readonly result: RequestResult;
+  readonly ref?: number;
+}
+
+export interface ErrorMessage {
+  readonly type: "error";
+  readonly code: string;
+  readonly message: string;
+  readonly retry: boolean;
+  readonly ref?: number;
+}
+
+export interface WindowFields {
+  readonly id: string;
+  readonly opened_at: number;
+  readonly closes_at: number;
+}
+
+export interface WelcomeMessage {
+  readonly type: "welcome";
+  readonly user: string;
+  readonly device: string;
+  readonly connection: string;
+  readonly node: string;
+  readonly window: WindowFields;
+  readonly server_time: number;
+  readonly heartbeat_ms: number;
+  readonly max_in_flight: number;
+  readonly acks: readonly (ConfirmMessage | ErrorMessage)[];
+  /** Absent if the server ignored the hello's dismissals. */
+  readonly dismissals?: readonly (ConfirmMessage | ErrorMessage)[];
+  readonly features?: readonly string[];
+  readonly link_schemes?: readonly string[];
+}
+
+export interface ProgressMessage extends Key {
+  readonly type: "progress";
+  readonly step: number;
+  readonly data?: unknown;
+}
+
+/** The publisher changed the payload of what this device holds. */
+export interface UpdateMessage extends Revised {
+  readonly type: "update";
+  readonly payload: unknown;
+}
+
+export interface WithdrawMessage extends Key {
+  readonly type: "withdraw";
+  readonly reason: WithdrawReason;
+  /** The campaign's quota is filled, but a user who has started to answer may finish. */
+  readonly may_finish?: boolean;
+}
+
+export interface NoticeMessage {
+  readonly type: "notice";
+  readonly id: string;
+  readonly payload: unknown;
+  readonly at: number;
+}
+
+export type ServerMessage =
+  | WelcomeMessage
+  | OfferMessage
+  | ConfirmMessage
+  | ErrorMessage
+  | ProgressMessage
+  | UpdateMessage
+  | WithdrawMessage
+  | NoticeMessage
+  | GrantMessage
+  | TrackedMessage
+  | RequestedMessage
+  | { readonly type: "caught_up" }
+  | { readonly type: "window"; readonly window: WindowFields }
+  | { readonly type: "pong" }
+  | { readonly type: "bye"; readonly code: string; readonly reason: string; readonly reconnect: boolean; readonly after_ms: number };
+
+/** A message to the server. */
+export type ClientMessage = Record<string, unknown> & { readonly type: string };
+
+/** The name of the client, in its hello. */
+export const CLIENT = "engage-js/0.8.0";
+
+/** Most acks and most open deliveries of a hello, and most messages of a frame. */
+export const KEYS_MAX = 256;
+
+/** What a frame or a body holds at most: the server takes 64 KiB, and a beacon as much in all. */
+export const FRAME_MAX_BYTES = 60_000;
+
+/** The most bytes of an ack's data, and of an event's properties. */
+export const DATA_MAX_BYTES = 4096;
+
+/** After these nobody connects again as it is. What ends other connections is told by a message before, or by nobody. */
+const CLOSE_NAMES: Readonly<Record<number, string>> = { 4400: "bad_message", 4401: "unauthorized", 4403: "forbidden", 4409: "replaced" };
+
+/** What to call the end of a connection. */
+export const closeName = (code: number): string => CLOSE_NAMES[code] ?? "lost";
+
+/** One text for a key. No id holds a line break. */
+export const keyOf = (key: Key): string => key.window + "\n" + key.id;
+
+export const isSettled = (state: DeliveryState): boolean => ["completed", "dismissed", "dropped", "expired", "withdrawn"].includes(state);
+
+/** An offer with the steps that are done since; the same one, if it knows of more. Who said no data has taken none back. */
+export const advanced = (offer: OfferMessage, step: number, data: unknown): OfferMessage =>
+  step < offer.step - 1 ? offer : { ...offer, step: step + 1, data: data ?? offer.data };
+
+/** An offer with what the server says of it now; the same one, if that is no news. */
+export const changed = (offer: OfferMessage, message: ProgressMessage | UpdateMessage): OfferMessage =>
+  message.type === "progress"
+    ? advanced(offer, message.step, message.data)
+    : (message.revision ?? 0) > (offer.revision ?? 0)
+      ? // The new revision may have a group.
+        { ...offer, payload: message.payload, revision: message.revision, resume: offer.resume && "after_grant" }
+      : offer;
+
+/** The messages of a frame: one, or a list of them. */
+export const messagesOf = (text: string): ServerMessage[] => [JSON.parse(text) as ServerMessage | ServerMessage[]].flat();
+
+/** How many bytes a text has in UTF-8. Not every platform has a TextEncoder. */
+export const sizeOf = (text: string): number => encodeURIComponent(text).replace(/%../g, "_").length;

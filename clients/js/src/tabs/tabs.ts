@@ -1,0 +1,154 @@
+/**
+ * Which device a page talks to: its own, or, where tabs of one browser act as one, that of the tab that leads. Each tab has a device; only the leader's connects.
+ *
+ * Without Web Locks and BroadcastChannel each tab uses its own, under an id of its own.
+ */
+import { createDevice } from "../device/device.ts";
+import type { Found } from "../platform/environment.ts";
+import { createGroup, type Group } from "./group.ts";
+import { ALL, type FromTab, type Presence, type QueuedEvent, type ToTab } from "../protocol/hub.ts";
+import type { PageState } from "../platform/life-cycle.ts";
+import { isToken } from "../protocol/token.ts";
+import type { Options } from "../types.ts";
+
+export interface PageEvents {
+  pageState(): PageState;
+  told(message: ToTab): void;
+  presence(whole?: boolean): Presence;
+}
+
+export interface Tabs {
+  post(message: FromTab): void;
+  /** Passes a tracked event to the device. */
+  submit(event: QueuedEvent): void;
+  /** Sends all unconfirmed messages by beacon, because the page might not run again. */
+  flush(): void;
+  disconnect(): void;
+  /** The page goes, perhaps to come back. */
+  leave(): void;
+  back(): void;
+  close(): Promise<void>;
+}
+
+/** Where a tab that is a device of its own keeps its id for the next page. */
+const TAB = "engage:tab";
+
+export function createTabs(given: Options, environment: Found, { pageState, told, presence }: PageEvents): Tabs {
+  // The user of an unreadable token is unknown, so the client must not share data with any other client.
+  const options: Options = given.token && !isToken(given.token) ? { ...given, storage: "memory", tabs: false } : given;
+  const { locks, BroadcastChannel, sessionStorage, random } = environment;
+  let isShared = options.tabs !== false && locks && BroadcastChannel;
+  const newId = (): string => random().toString(36).slice(2);
+  const me = newId();
+  /** Of a tab that is a device of its own. */
+  let own: string | undefined;
+  let group: Group | undefined;
+  /** The group of a page that goes, and was led: its last words go there. */
+  let left: Group | undefined;
+
+  /** Another tab leads. */
+  const isLed = (): boolean => !!group && !group.isLeader();
+
+  /** A follower sends its own messages, because the leader may be frozen. */
+  const flush = (): void => device.flush(isLed() ? presence(true) : undefined);
+
+  const part = (): void => {
+    left = isLed() ? group : undefined;
+    group?.end();
+    group = undefined;
+    device.stepDown();
+  };
+
+  const device = createDevice(options, environment, {
+    isCached: () => pageState() === "cached",
+    async ownId(id) {
+      if (isShared || !sessionStorage) return id;
+      // It survives reloads. While the page is there it has the id alone: a copy of the tab gets a copy of what is kept.
+      try {
+        own ||= (await sessionStorage.getItem(TAB)) as string;
+      } catch {}
+      own ||= newId();
+      keep("");
+      return id + "." + own;
+    },
+    async lead(name) {
+      // A page that has left must not request a lock. If it is restored, it starts again.
+      if (pageState() !== "live") await new Promise(() => {});
+      if (isShared) {
+        try {
+          group = createGroup(name, me, environment, {
+            asked: device.receive,
+            told,
+            presence,
+            lost() {
+              part();
+              device.line.restart();
+            },
+          });
+          await group.lead();
+          // What was said before it was known who leads has its answer by now, or is among the words that follow.
+          device.forget();
+        } catch {
+          // A page that may keep nothing has no locks, either.
+          isShared = group = undefined;
+        }
+      }
+      left = undefined;
+      device.receive(me, presence(true));
+      return () => {
+        // The device has read the store by now, and can tell which of this page's deliveries are outdated.
+        device.receive(me, { ...presence(true), isBeat: true, words: [], events: [] });
+        return group?.gather();
+      };
+    },
+    tell(tab, message) {
+      // A tab that is led speaks through its leader, but for its own mishaps.
+      if (isLed() && message.type !== "error") return;
+      if (tab === ALL || tab === me) told(message);
+      if (tab !== me && message.type !== "message") group?.tell(tab, message);
+    },
+    resign: part,
+  });
+
+  const keep = (id: string): void => {
+    try {
+      void sessionStorage?.setItem(TAB, id);
+    } catch {}
+  };
+
+  void device.line.start();
+  return {
+    post(message) {
+      (isLed() ? group : left)?.ask(message);
+      // A leader that is frozen never hears the last word of a page: that goes out by itself, too.
+      if (!isLed()) device.receive(me, message);
+    },
+    submit(event) {
+      (isLed() ? group : left)?.ask({ ...presence(), isBeat: true, events: [event] });
+      if (!isLed()) device.submit(event);
+    },
+    flush,
+    disconnect() {
+      if (isShared) return;
+      flush();
+      device.line.pause();
+    },
+    leave() {
+      flush();
+      part();
+      if (own) keep(own);
+    },
+    back() {
+      // The leader has heard what was said since: here it would be said again, at any time.
+      if (left) device.forget();
+      left = undefined;
+      device.wake();
+    },
+    async close() {
+      flush();
+      // First: the others go on.
+      part();
+      await device.close();
+    },
+  };
+}

@@ -1,0 +1,50 @@
+/**
+ * Chooses the element that a tour stop points at, among all that match its selector.
+ */
+import { hasLabel } from "./label.ts";
+import type { Stop } from "../content/payload.ts";
+import { reachOf, visibleBox } from "../host-page/sight.ts";
+import { findAll, isRendered } from "../host-page/target.ts";
+
+/** The most matches that are compared. A selector may match every row of a long table. */
+const CANDIDATES_MAX = 50;
+
+/** After this many scrolls that revealed nothing, a stop waits for a visible target and leaves the page alone. */
+const FAILURES_MAX = 3;
+
+/** How a stop names its target. */
+export type Locator = Pick<Stop, "target" | "label">;
+
+/** Returns the elements that a stop can mean. `label` decides only if several match the selector. */
+export function findMatches({ target, label }: Locator): Element[] {
+  const matches = typeof target === "string" ? findAll(target) : [];
+  return label && matches.length > 1 ? matches.filter(hasLabel(label)) : matches;
+}
+
+function isMatch(element: Element, { target, label }: Locator): boolean {
+  try {
+    return element.matches(target as string) && (!label || hasLabel(label)(element));
+  } catch {
+    // `findAll` reports the invalid selector.
+    return false;
+  }
+}
+
+/**
+ * Returns the match that the user can see, or else the first that scrolling can reveal. `current` stays the target
+ * while it is as reachable as any other, so that scrolling through a list does not move the stop. `failed` lists the
+ * matches that scrolling did not reveal.
+ */
+export function chooseTarget(locator: Locator, current?: Element, failed: readonly Element[] = []): Element | undefined {
+  const isUsable = !!current && isRendered(current) && !failed.includes(current);
+  const isReachable = isUsable && reachOf(current) === 2;
+  // An open stop usually keeps its target, and a search checks every element for a new shadow root.
+  if (isReachable && isMatch(current, locator)) return current;
+  const matches = findMatches(locator);
+  const kept = isUsable && matches.includes(current) ? [current] : [];
+  if (isReachable && kept[0]) return current;
+  const candidates = [...kept];
+  for (const match of matches) if (candidates.length < CANDIDATES_MAX && isRendered(match)) candidates.push(match);
+  const untried = failed.length < FAILURES_MAX ? candidates.filter((one) => !failed.includes(one)) : kept;
+  return candidates.find(visibleBox) ?? untried.find((one) => reachOf(one) === 2) ?? untried.find(reachOf);
+}

@@ -1,0 +1,37 @@
+/**
+ * Decides what a tour with `"if_missing": "show"` shows while its current stop cannot appear.
+ */
+import type { Tour } from "../content/payload.ts";
+
+/** `repeat` shows the previous stop again, and `detach` shows the current stop without a target. */
+export type Rescue = "repeat" | "detach";
+
+/** Whether the stop at `index` gets a rescue, once the user has finished this many stops. */
+export const allowsRescue = (tour: Tour, index: number, finished: number): boolean =>
+  finished > 0 && (tour.stops[index]?.if_missing ?? tour.if_missing) === "show";
+
+export interface PageFacts {
+  readonly isNamedByStop: boolean;
+  /** Whether the previous stop was finished on the page, or opened it. Unknown if another tab or device finished it. */
+  readonly isOnTrail: boolean | undefined;
+  readonly isNamedByPreviousStop: boolean;
+}
+
+/** Whether a rescue belongs on a page. The tour must not follow its user through the app. */
+export const isRescuePage = ({ isNamedByStop, isOnTrail, isNamedByPreviousStop }: PageFacts): boolean =>
+  isNamedByStop || (isOnTrail ?? isNamedByPreviousStop);
+
+export interface ScreenFacts {
+  /** Whether one of the app's overlays has the screen. */
+  readonly isBlocked: boolean;
+  readonly wasPreviousStopInOverlay: boolean;
+  /** Whether the previous stop advances on a click, and the user can click its target. */
+  readonly canClickAgain: boolean;
+  /** Whether the user has pressed Next on the repeated stop. */
+  readonly hasDeclined: boolean;
+}
+
+export function chooseRescue({ isBlocked, wasPreviousStopInOverlay, canClickAgain, hasDeclined }: ScreenFacts): Rescue | undefined {
+  if (isBlocked && !wasPreviousStopInOverlay) return undefined;
+  return canClickAgain && !hasDeclined ? "repeat" : "detach";
+}

@@ -1,0 +1,187 @@
+/**
+ * Notices a sign-in or sign-out without a page load, for `start` and `<Engage>`. It checks the token after
+ * navigation, when the tab becomes visible, on the event `engage-user-change`, and before a request.
+ */
+import { failure, quiet } from "../platform/error.ts";
+import { claimsOf, INVALID_TOKEN, isToken } from "../protocol/token.ts";
+import type { Engage, Options } from "../types.ts";
+import { complain } from "../platform/complain.ts";
+import type { Calls } from "./with-calls.ts";
+
+/** The history is polled, because `pushState` fires no event. */
+const POLL_MS = 250;
+/** The least time between two background checks. It doubles after each failure. */
+const SPACING_MS = 1000;
+const SPACING_MAX_MS = 30_000;
+const TIMEOUT_MS = 10_000;
+/** The most events that wait for a check. */
+const HELD_MAX = 256;
+const USER_CHANGE = "engage-user-change";
+
+export type GetToken = NonNullable<Options["getToken"]>;
+
+/** Its `track` and `request` reach the client of the user who is signed in now. */
+export interface UserWatch extends Calls {
+  /** The function that the watched clients must use. */
+  readonly getToken: GetToken;
+  stop(): void;
+}
+
+/** Returns an empty string if no user is signed in. */
+async function callGetToken(getToken: GetToken): Promise<string> {
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  try {
+    const token = await new Promise<Awaited<ReturnType<GetToken>>>((resolve, reject) => {
+      timer = setTimeout(() => reject(new Error(`there was no token within ${TIMEOUT_MS / 1000} s`)), TIMEOUT_MS);
+      Promise.resolve(getToken("start")).then(resolve, reject);
+    });
+    if (token && !isToken(token)) throw new Error(INVALID_TOKEN);
+    return token ?? "";
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/** The caller may change an event's properties while the event waits. */
+function copyOf(properties: object | undefined): object | undefined {
+  try {
+    return properties && JSON.parse(JSON.stringify(properties));
+  } catch {
+    // The client's `track` reports the error.
+    return properties;
+  }
+}
+
+const userOf = (token: string | null | undefined): string | undefined => (token ? claimsOf(token).sub : "");
+
+/** A navigation to the same URL changes only the history's length or state. */
+const historyEntry = (): unknown[] => [location.href, history.length, history.state];
+
+/** `client` returns the current client. `replaceClient` must close it and create the next one before it returns. */
+export function watchUser(getToken: GetToken, client: () => Engage, replaceClient: () => void): UserWatch {
+  /** The user of each client's first token, or an empty string if nobody was signed in. */
+  const users = new WeakMap<Engage, string | undefined>();
+  /** The token of the latest check, which saves the new client a round trip. */
+  let firstToken: string | undefined;
+  let entry = historyEntry();
+  /** Counts navigations, returns to the tab and changes that the app announces. */
+  let changes = 0;
+  let checkedChanges = 0;
+  let failures = 0;
+  let nextCheckAt = 0;
+  let inFlight: Promise<void> | undefined;
+  let queued: Promise<void> | undefined;
+  const heldEvents = new Set<() => void>();
+  /** A hidden or unloading page may not run again, so it must not keep events in memory. */
+  let isLeaving = false;
+  const listening = new AbortController();
+  const { signal } = listening;
+
+  /** A client that the page has closed stays closed. */
+  const isActive = (): boolean => {
+    const { state } = client();
+    return !signal.aborted && !(state.name === "closed" && state.code === "closed");
+  };
+
+  const isStale = (): boolean => {
+    const previous = entry;
+    entry = historyEntry();
+    if (entry.some((part, index) => !Object.is(part, previous[index]))) changes++;
+    return isActive() && changes > checkedChanges;
+  };
+
+  const needsNewClient = (token: string, wasStale: boolean): boolean => {
+    const { state } = client();
+    const user = users.get(client());
+    // A visitor needs no token, so each navigation gets another attempt. A request does not, because an app may send
+    // one for each new client.
+    if (state.name === "closed" && ["unauthorized", "other_user"].includes(state.code)) return !!token || wasStale;
+    // A client without a token is still asking for one itself.
+    return user !== undefined && user !== userOf(token);
+  };
+
+  const runCheck = async (): Promise<void> => {
+    if (!isActive()) return;
+    const wasStale = isStale();
+    const startedAt = changes;
+    const checked = client();
+    try {
+      const token = await callGetToken(getToken);
+      checkedChanges = startedAt;
+      failures = 0;
+      // A client that was created meanwhile gets a newer token. This token may predate a sign-out.
+      if (isActive() && client() === checked && needsNewClient(token, wasStale)) {
+        firstToken = token;
+        replaceClient();
+      }
+    } catch (error) {
+      failures++;
+      if (isActive() && navigator.onLine) complain(error);
+    }
+    nextCheckAt = performance.now() + Math.min(SPACING_MAX_MS, SPACING_MS * 2 ** failures);
+  };
+
+  /** Resolves after a check that starts now or later, because the one in flight may predate a sign-in. */
+  const check = (): Promise<void> => {
+    queued ??= Promise.resolve(inFlight).then(async () => {
+      inFlight = queued;
+      queued = undefined;
+      await runCheck();
+      inFlight = undefined;
+    });
+    return queued;
+  };
+
+  const timer = setInterval(() => {
+    if (isStale() && !inFlight && performance.now() >= nextCheckAt) void check();
+  }, POLL_MS);
+  const onPageEvent = ({ type }: Event): void => {
+    isLeaving = type === "pagehide" || document.hidden;
+    if (isLeaving) for (const send of heldEvents) send();
+    else if (type === "visibilitychange") changes++;
+  };
+  for (const type of ["visibilitychange", "pagehide", "pageshow"]) {
+    addEventListener(type, onPageEvent, { capture: true, signal });
+  }
+  addEventListener(USER_CHANGE, () => changes++, { capture: true, signal });
+
+  /** Waits until the user is known. If the check fails, as it does offline, the last known user gets the event. */
+  const holdEvent: Engage["track"] = (event, properties) =>
+    new Promise((resolve, reject) => {
+      const copy = copyOf(properties);
+      if (heldEvents.size >= HELD_MAX) {
+        const error = failure("outbox_full", `track: ${HELD_MAX} events are waiting for a token`, true);
+        complain(error);
+        return reject(error);
+      }
+      const send = (): void => {
+        if (heldEvents.delete(send)) resolve(client().track(event, copy));
+      };
+      heldEvents.add(send);
+      void Promise.resolve(inFlight)
+        .then(() => (isStale() ? check() : undefined))
+        .then(send);
+    });
+
+  return {
+    async getToken(why) {
+      const asking = client();
+      const known = firstToken;
+      firstToken = undefined;
+      const token = known ?? (await getToken(why));
+      users.set(asking, users.get(asking) ?? userOf(token));
+      return token;
+    },
+    track: (...call) => (isStale() && !isLeaving ? quiet(holdEvent(...call)) : client().track(...call)),
+    async request(id) {
+      await check();
+      // The answers could be stored under the previous user's ID.
+      if (failures && isStale()) throw failure("no_token", "request: cannot check who is signed in", true);
+      return client().request(id);
+    },
+    stop() {
+      clearInterval(timer);
+      listening.abort();
+    },
+  };
+}
