@@ -1,22 +1,23 @@
 /**
- * Chooses the one delivery or notice that is on screen, and applies the user's actions to it.
+ * The scheduler's screen on a phone, which shows one view at a time. It measures the app's state, opens the views that
+ * the scheduler chooses, and applies the user's actions to their deliveries.
  */
 import { AppState, Keyboard } from "react-native";
+import { accepting, mayOpen } from "../../js/src/deliveries/view-gate.ts";
+import { keyOf } from "../../js/src/protocol/wire.ts";
+import type { Facts, Presence, ViewFacts, ViewId } from "../../js/src/scheduler/facts.ts";
+import type { Action } from "../../js/src/scheduler/plan.ts";
 import type { Delivery, Engage, Notice } from "../../js/src/types.ts";
 import { hasInput } from "../../js/src/ui/drafts/answers.ts";
-import { countDelay, delayLeftMs, delayMs } from "../../js/src/ui/queue/delay.ts";
 import { openEntry, userOf } from "../../js/src/ui/drafts/draft-list.ts";
-import { asDelivery, NOTICE_WAIT_MS } from "../../js/src/ui/queue/notice.ts";
-import { isRequestNotice, REQUEST_NOTICE_MS, requestNotice } from "../../js/src/ui/queue/request-notice.ts";
-import { displaces, hasEnded, inTurn } from "../../js/src/ui/queue/turns.ts";
-import { accepting, mayOpen, usesCap } from "../../js/src/deliveries/view-gate.ts";
+import { countDelay } from "../../js/src/ui/queue/delay.ts";
+import { describeDelivery } from "../../js/src/ui/queue/describe.ts";
+import { asDelivery } from "../../js/src/ui/queue/notice.ts";
+import { requestNotice } from "../../js/src/ui/queue/request-notice.ts";
+import { createRunner, type Setbacks } from "../../js/src/ui/queue/runner.ts";
 import { type Draft, isRenderable, type ViewEvent } from "../../js/src/webview/bridge.ts";
-import { keyOf } from "../../js/src/protocol/wire.ts";
 import type { Drafts } from "./drafts.ts";
 import { belongsOn } from "./screens.ts";
-
-/** The longest wait before a message's end is compared with the clock again. Longer timers can overflow. */
-const END_CHECK_MAX_MS = 30_000;
 
 export interface OpenView {
   /** Differs for every view that opens. */
@@ -37,6 +38,17 @@ export interface ViewQueue {
   stop(): void;
 }
 
+/** A delivery or a notice, and what has happened to its view. */
+interface Entry {
+  readonly id: ViewId;
+  readonly subject: Delivery;
+  presence: Presence;
+  wasSeen: boolean;
+  isFinished: boolean;
+  /** It was hidden for another view, and returns even if it has settled. */
+  isDisplaced: boolean;
+}
+
 let viewCount = 0;
 
 /** Calls `onChange` with the view that must be on screen. `language` returns the language that the app has chosen. */
@@ -47,124 +59,169 @@ export function createViewQueue(
   language: () => string | undefined,
 ): ViewQueue {
   let screen: string | undefined;
-  let current: { readonly subject: Delivery; isShown: boolean; isFinished: boolean } | undefined;
-  /** The waiting notices and their deadlines. */
-  const notices = new Map<Delivery, number>();
-  /** The views that were hidden for another. They return even if they have settled. */
-  const displaced = new WeakSet<Delivery>();
+  let entries: Entry[] = [];
+  let current: { readonly entry: Entry } | undefined;
+  const notices = new Set<Delivery>();
   let isStopped = false;
-  let endTimer: ReturnType<typeof setTimeout> | undefined;
-  let delayTimer: ReturnType<typeof setTimeout> | undefined;
 
-  const canOpen = (subject: Delivery): boolean => {
-    // Without a connection, another device may already have shown a delivery.
-    const isCurrent = engage.state.name === "open" || isRequestNotice(subject);
-    const interruptsTyping = Keyboard.isVisible() && !subject.requested;
-    return isCurrent && !interruptsTyping && engage.isVisible() && drafts.isLoaded();
-  };
-  const candidates = (): Delivery[] =>
-    [...engage.deliveries, ...notices.keys()].filter((one) => isRenderable(one.payload) && belongsOn(one, screen) && !hasEnded(engage, one));
-  const waiting = (): Delivery[] =>
-    candidates().filter((one) => one !== current?.subject && (one.nextStep <= one.steps || displaced.has(one)));
+  const find = (id: ViewId): Entry | undefined => entries.find((entry) => entry.id === id);
 
-  const watchEnd = (): void => {
-    clearTimeout(endTimer);
-    const leftMs = (current?.subject.endsAt ?? 0) - Date.now();
-    if (leftMs > 0) endTimer = setTimeout(update, Math.min(leftMs, END_CHECK_MAX_MS));
+  const entryOf = (subject: Delivery): Entry => {
+    const known = entries.find((entry) => entry.subject === subject);
+    return known ?? { id: ++viewCount, subject, presence: "closed", wasSeen: false, isFinished: false, isDisplaced: false };
   };
 
-  /** Counts the delays, and defers the deliveries that still wait. */
-  const watchDelays = (): void => {
-    clearTimeout(delayTimer);
-    const renderable = [...engage.deliveries, ...notices.keys()].filter((one) => isRenderable(one.payload));
-    for (const one of renderable) countDelay(one, belongsOn(one, screen), engage.isVisible());
-    const delayed = waiting().filter(delayLeftMs);
-    if (delayed.length && engage.isVisible()) delayTimer = setTimeout(update, Math.min(...delayed.map(delayLeftMs)));
-    for (const one of delayed) one.defer();
+  const hide = (entry: Entry): void => {
+    entry.presence = "closed";
+    if (current?.entry !== entry) return;
+    current = undefined;
+    onChange(undefined);
   };
 
-  const mayStay = ({ subject, isShown, isFinished }: NonNullable<typeof current>): boolean => {
-    // A thank-you message outlives its delivery, but not its user or screen.
-    if (isFinished) return engage.state.name !== "closed" && belongsOn(subject, screen);
-    return candidates().includes(subject) && (isShown || canOpen(subject));
+  /** Follows the client's deliveries. A thank-you message outlives its delivery, but not its user. */
+  const updateEntries = (): void => {
+    entries = [...engage.deliveries, ...notices].filter(({ payload }) => isRenderable(payload)).map(entryOf);
+    if (!current) return;
+    const { entry } = current;
+    if (entry.isFinished && engage.state.name !== "closed") entries = [...new Set([...entries, entry])];
+    else if (!entries.includes(entry)) hide(entry);
   };
 
-  const open = (subject: Delivery): void => {
-    const state = { subject, isShown: false, isFinished: false };
-    current = state;
-    displaced.delete(subject);
-    watchEnd();
+  /** A delivery whose last step is done only waits for its confirm. */
+  const isScheduled = ({ subject, presence, isFinished, isDisplaced }: Entry): boolean =>
+    presence !== "closed" || (!isFinished && (isDisplaced || subject.nextStep <= subject.steps));
+
+  const measureView = (entry: Entry, { awaitingGrant }: Setbacks): ViewFacts => {
+    const { id, subject, presence, wasSeen, isFinished } = entry;
+    const hasPlace = belongsOn(subject, screen);
+    countDelay(subject, hasPlace, engage.isVisible());
+    const facts = describeDelivery(engage, subject);
+    return {
+      ...facts,
+      // A new notice waits for its screen.
+      isSettled: facts.source === "notice" ? wasSeen : facts.isSettled,
+      id,
+      presence,
+      wasSeen,
+      isFinished,
+      isAllowed: presence !== "closed" || !hasPlace || mayOpen(engage, subject, runner.run),
+      hasPlace,
+      isBlocked: !drafts.isLoaded(),
+      awaitsGrant: awaitingGrant.has(id),
+      isExpected: false,
+      hasFocus: false,
+    };
+  };
+
+  const measure = (setbacks: Setbacks): Facts => {
+    updateEntries();
+    return {
+      now: performance.now(),
+      layout: "single",
+      isConnected: engage.state.name === "open",
+      isVisible: engage.isVisible(),
+      isTyping: Keyboard.isVisible(),
+      views: entries.filter(isScheduled).map((entry) => measureView(entry, setbacks)),
+    };
+  };
+
+  const open = (entry: Entry): void => {
+    const { subject } = entry;
+    const opening = { entry };
+    current = opening;
+    entry.presence = "covered";
     // The keyboard would hide the view that the user has asked for.
     if (Keyboard.isVisible()) Keyboard.dismiss();
     const draft = openEntry(drafts.update, userOf(engage), keyOf(subject));
+
     const end = (method: "close" | "release"): void => {
-      if (current !== state) return;
-      state.isFinished = true;
+      if (current !== opening) return;
+      entry.isFinished = true;
+      hide(entry);
       subject[method]();
-      current = undefined;
-      onChange(undefined);
-      update();
+      runner.run();
     };
+
+    const applyEvent = (event: ViewEvent): void => {
+      switch (event.type) {
+        case "shown":
+          if (current !== opening) break;
+          entry.presence = "visible";
+          entry.wasSeen = true;
+          runner.run();
+          break;
+        case "step":
+          void subject.step(event.step, event.data);
+          break;
+        case "draft":
+          // A message that crosses a withdrawal must not store the draft again.
+          if (engage.deliveries.includes(subject)) draft.write(event.draft);
+          if (hasInput(event.draft.input)) subject.markStarted();
+          break;
+        case "complete":
+        case "dismiss":
+          entry.isFinished = true;
+          void subject[event.type](event.data);
+          // A dismissed survey keeps its draft until it settles, because it may only be snoozed.
+          if (event.type === "complete") draft.write();
+          break;
+        case "request":
+          void openCampaign(event.campaign);
+          break;
+        case "closed":
+          end("close");
+          break;
+      }
+    };
+
     onChange({
       key: ++viewCount,
       subject,
       linkSchemes: (engage.state.name === "open" && engage.state.linkSchemes) || [],
       draft: () => draft.read() as Draft | undefined,
-      isFinished: () => state.isFinished,
-      abandon: () => end(state.isFinished ? "close" : "release"),
-      apply(event) {
-        if (event.type === "shown") {
-          if (event.step === 0 && !state.isShown) subject.shown();
-          state.isShown = true;
-        } else if (event.type === "step") subject.step(event.step, event.data);
-        else if (event.type === "draft") {
-          // A message that crosses a withdrawal must not store the draft again.
-          if (engage.deliveries.includes(subject)) draft.write(event.draft);
-          if (hasInput(event.draft.input)) subject.markStarted();
-        } else if (event.type === "request") void openCampaign(event.campaign);
-        else if (event.type === "closed") end("close");
-        else if (event.type === "complete" || event.type === "dismiss") {
-          state.isFinished = true;
-          void subject[event.type](event.data);
-          // A dismissed survey keeps its draft until it settles, because it may only be snoozed.
-          if (event.type === "complete") draft.write();
-        }
-      },
+      isFinished: () => entry.isFinished,
+      abandon: () => end(entry.isFinished ? "close" : "release"),
+      apply: applyEvent,
     });
   };
 
-  const update = (): void => {
-    if (isStopped) return;
-    // The timer comes first, so that the end cannot pass between the check and the timer.
-    watchEnd();
-    for (const one of engage.deliveries) if (one.state === "completed" && hasEnded(engage, one)) one.close();
-    for (const [notice, deadline] of notices) if (deadline < Date.now() && notice !== current?.subject) notices.delete(notice);
-    if (current && !mayStay(current)) {
-      if (current.isShown) notices.delete(current.subject);
-      current = undefined;
-      onChange(undefined);
+  const apply = (action: Action): void => {
+    const entry = find(action.id);
+    if (!entry) return;
+    const { subject } = entry;
+    switch (action.type) {
+      case "open":
+        for (const id of action.hides) apply({ type: "hide", id });
+        for (const id of action.closes) apply({ type: "close", id });
+        open(entry);
+        break;
+      case "hide":
+        entry.isDisplaced = true;
+        hide(entry);
+        break;
+      case "close":
+        hide(entry);
+        if (!entry.isFinished) subject.close();
+        break;
+      case "ack":
+        void subject.shown();
+        break;
+      case "defer":
+        // `look` offers a released delivery again.
+        if (action.reason === "held_back" && !notices.has(subject)) subject.release();
+        else subject.defer();
+        break;
     }
-    // A delivery that `when` holds back must not block its group. `look` offers it again.
-    for (const subject of waiting()) if (!notices.has(subject) && !mayOpen(engage, subject, update)) subject.release();
-    watchDelays();
-    // Only a requested view may replace a thank-you message.
-    const isBusy = current?.isFinished;
-    const order = inTurn(candidates());
-    const ready = waiting().filter((one) => canOpen(one) && !delayLeftMs(one) && (one.requested || !isBusy) && mayOpen(engage, one, update));
-    const fitting = order.filter((one) => ready.includes(one) && (!current || current.isFinished || displaces(order, one, current.subject)));
-    // A new view that cannot open yet must not hold the global cap.
-    for (const one of waiting()) if (usesCap(one) && one.state === "offered" && !fitting.includes(one)) one.defer();
-    const next = fitting.find((one) => one.resume());
-    if (!next) return;
-    if (current && !current.isFinished) displaced.add(current.subject);
-    open(next);
   };
+
+  const runner = createRunner({ measure, apply, resume: (id) => !!find(id)?.subject.resume() });
+  const update = runner.run;
 
   const addNotice = (notice: Notice): void => {
     // A notice has no acks, so a survey's answers would be lost.
     if (!isRenderable(notice.payload) || notice.payload.kind === "survey") return;
     const subject = asDelivery(notice, () => notices.delete(subject));
-    notices.set(subject, Date.now() + NOTICE_WAIT_MS + delayMs(notice.payload));
+    notices.add(subject);
     update();
   };
 
@@ -173,7 +230,7 @@ export function createViewQueue(
     const outcome = await engage.request(id).catch(() => "error" as const);
     if (outcome === "offered" || isStopped) return;
     const subject = requestNotice(outcome, [language() ?? Intl.DateTimeFormat().resolvedOptions().locale], () => notices.delete(subject));
-    notices.set(subject, Date.now() + REQUEST_NOTICE_MS);
+    notices.add(subject);
     update();
   };
 
@@ -191,13 +248,12 @@ export function createViewQueue(
     },
     stop() {
       isStopped = true;
+      runner.stop();
       for (const subscription of [...keyboard, appState]) subscription.remove();
-      clearTimeout(endTimer);
-      clearTimeout(delayTimer);
-      for (const one of candidates()) countDelay(one, true, false);
+      for (const { subject } of entries) countDelay(subject, belongsOn(subject, screen), false);
       for (const stop of stops) stop();
       // A banner that has settled must not reappear when the views are mounted again.
-      if (current?.isShown) current.subject[current.isFinished ? "close" : "release"]();
+      if (current?.entry.wasSeen) current.entry.subject[current.entry.isFinished ? "close" : "release"]();
       onChange(undefined);
     },
   };

@@ -3,7 +3,6 @@
  */
 import type { Delivery } from "../../types.ts";
 import type { Payload } from "../content/payload.ts";
-import { isAwaited } from "./turns.ts";
 
 const DELAY_MAX_SECONDS = 3600;
 
@@ -23,7 +22,7 @@ export const delayMs = ({ delay }: Payload): number => (typeof delay === "number
 export function delayLeftMs(delivery: Delivery): number {
   // A tour with `record_stops` has data from its first showing on.
   const hasInput = delivery.resumed && (delivery.payload as Payload).kind !== "tour";
-  if (isAwaited(delivery) || hasInput || delivery.nextStep > 1) return 0;
+  if (delivery.requested || delivery.test || hasInput || delivery.nextStep > 1) return 0;
   return Math.max(delayMs(delivery.payload as Payload) - (waits.get(delivery)?.elapsedMs ?? 0), 0);
 }
 

@@ -12,7 +12,7 @@ export type RequestOutcome = RequestResult | "error";
 const ID = "engage:request";
 
 /** The toast closes after this time. */
-export const REQUEST_NOTICE_MS = 10_000;
+const REQUEST_NOTICE_MS = 10_000;
 
 /** The toast comes from this page, so it needs no connection. */
 export const isRequestNotice = ({ id, window }: Delivery): boolean => id === ID && !window;

@@ -1,0 +1,76 @@
+/**
+ * The scheduler's input: plain facts about the views, the connection, the user and the page. The web views and React
+ * Native measure them, and the scheduler reads nothing else.
+ */
+
+/** Identifies a view from one call of the scheduler to the next. */
+export type ViewId = number;
+
+export type Kind = "banner" | "toast" | "modal" | "survey" | "tour" | "checklist";
+
+/** A tour counts as `center`. A checklist has its own slot, so that no other view waits for it. */
+export type Slot = "top" | "bottom" | "corner" | "center" | "checklist";
+
+/** A `request_result` is the toast that tells the user why a requested campaign does not open. */
+export type Source = "delivery" | "notice" | "request_result";
+
+/** A `covered` view has its slot, but the user cannot see it: it is still loading, or hides for the app's dialog. */
+export type Presence = "closed" | "covered" | "visible";
+
+/** The facts that follow from a delivery, on every platform. */
+export interface DeliveryFacts {
+  readonly source: Source;
+  readonly kind: Kind;
+  readonly slot: Slot;
+  readonly priority: number;
+  /** Set if the user has requested the view. A later request has a higher rank. */
+  readonly requestRank: number | undefined;
+  /** A colleague has sent the delivery as a test, and is waiting for it. */
+  readonly isTest: boolean;
+  /** The delivery holds the global cap until it is shown or deferred. */
+  readonly usesCap: boolean;
+  readonly settlesWhenShown: boolean;
+  readonly isSettled: boolean;
+  /** The delivery had progress when it was offered. */
+  readonly isResumed: boolean;
+  /** The rest of the payload's `delay`. */
+  readonly delayLeftMs: number;
+  /** The time until the campaign's `ends_at`. */
+  readonly endsInMs: number;
+  /** The time for which the view may still appear for the first time. */
+  readonly opensWithinMs: number;
+}
+
+export interface ViewFacts extends DeliveryFacts {
+  readonly id: ViewId;
+  readonly presence: Presence;
+  /** The view has been visible before. */
+  readonly wasSeen: boolean;
+  /** The user has finished the view, which may still show its thank-you message. */
+  readonly isFinished: boolean;
+  /** The app's `when` allows the view to open. */
+  readonly isAllowed: boolean;
+  /** The current page matches `where` and `except`, and has a tour's target. */
+  readonly hasPlace: boolean;
+  /** The app has taken the screen from this view, for example with a dialog. */
+  readonly isBlocked: boolean;
+  /** The view was deferred, and the server has not granted its turn yet. */
+  readonly awaitsGrant: boolean;
+  /** The user has clicked to open the view, and has not seen it since. */
+  readonly isExpected: boolean;
+  readonly hasFocus: boolean;
+}
+
+export interface Facts {
+  /** Any clock that never goes back, in milliseconds. */
+  readonly now: number;
+  /** A page has one view in each slot. A phone shows a single view. */
+  readonly layout: "slots" | "single";
+  /** The client is connected and has caught up with the server. */
+  readonly isConnected: boolean;
+  readonly isVisible: boolean;
+  /** The user is typing in the app, or a phone's keyboard is open. */
+  readonly isTyping: boolean;
+  /** In the order of their offers. */
+  readonly views: readonly ViewFacts[];
+}

@@ -1,0 +1,34 @@
+/**
+ * What the scheduler remembers between calls: since when a fact has been true, and what it has already done.
+ */
+import type { Facts, ViewFacts, ViewId } from "./facts.ts";
+import { belongs, isReady } from "./readiness.ts";
+
+export interface ViewMemory {
+  /** Since when the closed view has lacked its page, its target or the app's permission. */
+  readonly notReadySince?: number | undefined;
+  readonly finishedAt?: number | undefined;
+  readonly isAcked?: boolean | undefined;
+}
+
+/** Has an entry only for the views of the latest call. */
+export type Memory = ReadonlyMap<ViewId, ViewMemory>;
+
+export const NO_MEMORY: Memory = new Map();
+
+/** A view's facts, together with the scheduler's memory of it. */
+export interface View extends ViewFacts, ViewMemory {}
+
+/** Returns the time since which a condition has been true without a break. */
+const since = (isTrue: boolean, before: number | undefined, now: number): number | undefined =>
+  isTrue ? (before ?? now) : undefined;
+
+/** Brings the memory of a view up to date. */
+export function observe(view: ViewFacts, before: ViewMemory, facts: Facts): ViewMemory {
+  const isWaiting = view.presence === "closed" ? !isReady(view, facts) : !belongs(view, facts);
+  return {
+    notReadySince: since(isWaiting, before.notReadySince, facts.now),
+    finishedAt: since(view.isFinished, before.finishedAt, facts.now),
+    isAcked: before.isAcked,
+  };
+}

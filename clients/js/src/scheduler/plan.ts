@@ -1,0 +1,38 @@
+/**
+ * The scheduler's output: what to do now, and when to ask again.
+ */
+import type { ViewId } from "./facts.ts";
+import type { Memory } from "./memory.ts";
+
+/** Why a view cannot be shown now: it waits for its page, target or delay, for the app's `when`, or for its turn. */
+export type DeferReason = "no_place" | "held_back" | "no_turn";
+
+/** Opens a view. If the server must grant its turn first, skip the rest of the plan and ask again with `awaitsGrant`. */
+export interface Open {
+  readonly type: "open";
+  readonly id: ViewId;
+  /** The views to hide for it. They return later, with their input. */
+  readonly hides: readonly ViewId[];
+  /** The views to close for it. */
+  readonly closes: readonly ViewId[];
+}
+
+export type Action =
+  | Open
+  /** Takes the view off the screen. It keeps its input, and may open again. */
+  | { readonly type: "hide"; readonly id: ViewId }
+  /** Removes the view permanently. */
+  | { readonly type: "close"; readonly id: ViewId }
+  /** Reports that the user has seen the view. */
+  | { readonly type: "ack"; readonly id: ViewId }
+  /** Frees the delivery's group and the global cap. */
+  | { readonly type: "defer"; readonly id: ViewId; readonly reason: DeferReason };
+
+export interface Plan {
+  /** To be applied in order. */
+  readonly actions: readonly Action[];
+  /** The argument for the next call. */
+  readonly memory: Memory;
+  /** The time until the plan can change although no other fact does, or infinity. */
+  readonly askAgainInMs: number;
+}

@@ -1,0 +1,38 @@
+/**
+ * Rules about a single view: whether it belongs on the screen, and whether now is a good moment to open it.
+ */
+import type { Facts, ViewFacts } from "./facts.ts";
+
+/** While the server can still withdraw a message, the server decides, because an edit may have postponed the end. */
+const hasEnded = (view: ViewFacts, facts: Facts): boolean => view.endsInMs <= 0 && (view.isSettled || !facts.isConnected);
+
+/** Whether the view belongs on the current page. */
+export const belongs = (view: ViewFacts, facts: Facts): boolean => view.hasPlace && !hasEnded(view, facts);
+
+/** Whether a closed view waits only for its turn and for a good moment. */
+export const isReady = (view: ViewFacts, facts: Facts): boolean => view.isAllowed && view.delayLeftMs <= 0 && belongs(view, facts);
+
+export const isRequested = (view: ViewFacts): boolean => view.requestRank !== undefined;
+
+/** Whether somebody is waiting for the view: the user who requested it, or the colleague who sent it as a test. */
+export const isAwaited = (view: ViewFacts): boolean => isRequested(view) || view.isTest;
+
+/** Whether the view may still be due. Without a connection, another device may have shown it meanwhile. */
+function isCurrent(view: ViewFacts, facts: Facts): boolean {
+  return facts.isConnected || view.wasSeen || view.source === "request_result";
+}
+
+/** Whether the view would take the screen from under the user's hands. */
+function interrupts(view: ViewFacts, facts: Facts, open: readonly ViewFacts[]): boolean {
+  if (isRequested(view)) return false;
+  if (facts.layout === "single") return facts.isTyping;
+  if (view.slot !== "center") return false;
+  if (facts.isTyping && !view.wasSeen) return true;
+  const isAnswering = open.some((other) => other !== view && other.hasFocus && !other.isFinished && other.kind !== "checklist");
+  return isAnswering && !view.isTest;
+}
+
+/** Whether a view that is ready and has its turn may open now. `open` has the views that are on the screen. */
+export function isGoodMoment(view: ViewFacts, facts: Facts, open: readonly ViewFacts[]): boolean {
+  return facts.isVisible && isCurrent(view, facts) && !view.isBlocked && !interrupts(view, facts, open);
+}
