@@ -40,6 +40,8 @@ internal class Deliveries(
 
     operator fun get(key: String): Delivery? = held[key]
 
+    operator fun contains(delivery: Delivery): Boolean = held[delivery.key] === delivery
+
     fun unfinished(): List<Delivery> = held.values.filterNot { outbox.finishes(it.offer) }
 
     /** Returns a hello's `open`. After an expired lease, the first delivery of each group takes the group's turn. */
@@ -48,7 +50,7 @@ internal class Deliveries(
         .map { it.offer.pick("id", "window", "revision") }
 
     fun defer(delivery: Delivery) {
-        if (held[delivery.key] === delivery && !delivery.isWithdrawn) deferrals.set(delivery.offer, true)
+        if (delivery in this && !delivery.isWithdrawn) deferrals.set(delivery.offer, true)
     }
 
     /** Ends a deferral. Returns whether the delivery may be shown now (C38). */

@@ -39,7 +39,7 @@ internal class Sessions(
     /** Why this instance does not connect, if it does not. */
     private var disabledReason: String? = "the library has not started"
     private var user: String? = null
-    private var views: ViewQueue? = null
+    private var views: UserViews? = null
     private var context = JSONObject()
     private var scene = Scene()
     private var viewFilter: Engage.ViewFilter? = null
@@ -62,16 +62,16 @@ internal class Sessions(
 
     fun setViewFilter(next: Engage.ViewFilter?): Unit = submit {
         viewFilter = next
-        views?.look(scene, viewFilter)
+        views?.queue?.look(scene, viewFilter)
     }
 
-    fun look(): Unit = submit { views?.look(scene, viewFilter) }
+    fun look(): Unit = submit { views?.queue?.look(scene, viewFilter) }
 
     fun setScene(next: Scene): Unit = submit {
         val hasMoved = next.isInForeground != scene.isInForeground
         scene = next
         if (hasMoved) followLifecycle()
-        views?.look(scene, viewFilter)
+        views?.queue?.look(scene, viewFilter)
     }
 
     fun track(event: String, properties: JSONObject?): Unit =
@@ -114,8 +114,8 @@ internal class Sessions(
         val version = application.packageManager.getPackageInfo(application.packageName, 0).versionName
         val values = jsonOf("platform" to "android", "app_version" to version)
         for (name in context.keys()) values.put(name, context[name])
-        views = ViewQueue(user, tokenProvider, drafts, worker, host) { Session(url, user, values, store, worker, it) }
-        views?.look(scene, viewFilter)
+        views = UserViews(user, tokenProvider, drafts, worker, host) { Session(url, user, values, store, worker, it) }
+        views?.queue?.look(scene, viewFilter)
         followLifecycle()
     }
 
@@ -128,7 +128,7 @@ internal class Sessions(
         if (scene.isInForeground) views?.session?.foreground() else views?.session?.background()
     }
 
-    private fun viewsFor(call: String): ViewQueue? {
+    private fun viewsFor(call: String): UserViews? {
         when {
             disabledReason != null -> main.report("disabled", "$call: $disabledReason")
             views == null -> main.report("no_user", "$call: there is no user; hint: call setUser first")

@@ -23,6 +23,14 @@ internal interface OpenView {
     fun fail(code: String, cause: String)
 }
 
+/** Draws the view that the queue has chosen. Its methods can be called on any thread. */
+internal interface Display {
+    fun show(next: OpenView?)
+
+    /** Sends a message to the renderer, unless `target` has left the screen. */
+    fun send(target: OpenView, message: String)
+}
+
 internal data class Options(
     val activityFilter: Engage.ActivityFilter? = null,
     val linkHandler: Engage.LinkHandler? = null,
@@ -32,12 +40,12 @@ internal data class Options(
     val bottomOffsetDp: Int = 0,
 )
 
-/** Keeps the open view in the current Activity. Only `show` and `send` may be called outside the main thread. */
+/** Keeps the open view in the current Activity. Apart from [Display], it must be called on the main thread. */
 internal class ViewHost(
     private val application: Application,
     private val main: MainThread,
     private val onScene: (Scene) -> Unit,
-) {
+) : Display {
     private val activities = Activities { main.guard(::refresh) }
     private var options = Options()
     private var user: String? = null
@@ -72,13 +80,13 @@ internal class ViewHost(
         refresh()
     }
 
-    fun show(next: OpenView?): Unit = main.post {
+    override fun show(next: OpenView?): Unit = main.post {
         view = next?.takeIf { it.user == user }
         failures = 0
         refresh()
     }
 
-    fun send(target: OpenView, message: String): Unit =
+    override fun send(target: OpenView, message: String): Unit =
         main.post { overlay?.takeIf { it.view === target }?.renderer?.send(message) }
 
     private fun refresh() {

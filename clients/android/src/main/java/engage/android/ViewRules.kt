@@ -27,6 +27,9 @@ internal val Delivery.payload: JSONObject get() = offer.optJSONObject("payload")
 internal val Delivery.kind: String get() = payload.optString("kind")
 internal val Delivery.isNotice: Boolean get() = offer["window"] == ""
 
+/** Whether this is the library's own toast about a request that opened nothing. */
+internal val Delivery.isRequestToast: Boolean get() = offer.has("request_result")
+
 /** Whether the user who requested the delivery, or the colleague who sent it as a test, is waiting for it. */
 private val Delivery.isAwaited: Boolean get() = isRequested || offer.optBoolean("test")
 

@@ -1,0 +1,86 @@
+package engage.android
+
+import engage.Delivery
+import engage.State
+import engage.data
+import engage.pick
+import engage.step
+import org.json.JSONArray
+import org.json.JSONObject
+
+/** One opening of a view. It sends the offer to the renderer, and applies the user's actions to the delivery. */
+internal class Presentation(val entry: Entry, private val views: UserViews) : OpenView {
+    val delivery: Delivery = entry.delivery
+    private val session = views.session
+    private val drafts = views.drafts
+
+    override val user: String = views.user
+    override val closesKeyboard: Boolean = delivery.isRequested
+    override val linkSchemes: JSONArray = session.linkSchemes
+
+    /** Messages can still arrive after the queue has removed the view. */
+    private val isCurrent: Boolean get() = views.queue.current === this
+
+    fun send(message: JSONObject): Unit = views.display.send(this, message.toString())
+
+    fun reportSaved(): Unit = send(delivery.offer.pick("id", "window").put("type", "saved"))
+
+    override fun receive(message: JSONObject): Unit = submit { apply(message) }
+
+    override fun fail(code: String, cause: String): Unit = submit {
+        if (!entry.isDone) views.worker.report(code, "cannot show ${delivery.offer["id"]}: $cause")
+        entry.fail()
+    }
+
+    private fun submit(action: () -> Unit) {
+        views.worker.submit {
+            if (session.state != State.CLOSED) action()
+            views.update()
+        }
+    }
+
+    private fun apply(message: JSONObject) {
+        when (message["type"]) {
+            "ready" -> if (entry.isDone) entry.close() else sendOffer()
+            "shown" -> if (isCurrent && entry.state == ViewState.LOADING) markShown(message)
+            "step" -> record("ack", message)
+            "draft" -> saveDraft(message.getJSONObject("draft"))
+            "complete", "dismiss" -> finish(message)
+            "request" -> views.requestFromView(message.getString("campaign"))
+            "closed" -> entry.close()
+        }
+    }
+
+    private fun sendOffer() {
+        val offer = JSONObject(delivery.offer.toString()).put("type", "offer").put("reports_saved", true)
+        offer.remove("ends_in_ms")
+        send(offer.putOpt("draft", drafts.read(delivery.key)))
+    }
+
+    private fun markShown(message: JSONObject) {
+        if (message.has("step") && delivery in session.deliveries) record("ack", message)
+        if (delivery.isNotice && !delivery.isRequestToast && !entry.wasShown) session.seen(delivery.offer)
+        entry.show()
+    }
+
+    private fun saveDraft(draft: JSONObject) {
+        // A message that crosses a withdrawal must not store the draft again.
+        if (delivery in session.deliveries) drafts.write(user, delivery.key, draft)
+        val input = draft.getJSONObject("input")
+        if (!input.keys().asSequence().all(input::isNull)) delivery.isStarted = true
+    }
+
+    private fun finish(message: JSONObject) {
+        if (isCurrent) entry.finish() else entry.close()
+        // A dismissed survey keeps its draft until it settles, because it may only be snoozed.
+        if (message["type"] == "dismiss") {
+            record("dismiss", message)
+        } else if (record("ack", message)) {
+            drafts.remove(delivery.key)
+            reportSaved()
+        }
+    }
+
+    private fun record(type: String, message: JSONObject): Boolean = !delivery.isNotice &&
+        session.record(delivery.offer, type, message.step, message.data, message.opt("revision"))
+}
