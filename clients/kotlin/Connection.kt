@@ -72,6 +72,17 @@ internal class Connection(private val url: String, private val worker: Worker, p
         setState(next)
     }
 
+    /** Closes permanently. The user's other devices take over without waiting for this one to return (S1). */
+    fun close() {
+        if (isWelcomed) {
+            send(jsonOf("type" to "visible", "visible" to false, "release" to true))
+            // Unlike `cancel`, this writes the queued messages first.
+            socket?.close(1000, null)
+            socket = null
+        }
+        disconnect(State.CLOSED)
+    }
+
     fun send(message: JSONObject) {
         if (!isWelcomed) return
         socket?.send(encodeJson(message))

@@ -4,9 +4,6 @@ import org.json.JSONObject
 
 private val SETTLED_STATES = setOf("completed", "dismissed", "expired", "withdrawn", "dropped")
 
-/** The wall clock that decides when a message ends. Tests stop it. */
-@Volatile internal var messageClock: () -> Long = System::currentTimeMillis
-
 /** An offer with all later updates and steps. */
 internal class Delivery(val offer: JSONObject) {
     val key: String = offer.key

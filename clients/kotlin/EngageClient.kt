@@ -7,7 +7,7 @@ import java.util.concurrent.Future
 
 /** One user's client, for an app that draws its own views. Close it and create another when the user changes (C3). */
 class EngageClient(url: String, user: String, context: JSONObject, store: Store, private val app: App) {
-    private val worker = Worker(newWorkerThread()) { code, message ->
+    private val worker = Worker(newWorkerThread(), Clock()) { code, message ->
         // Released apps know a failed write by this code.
         app.error(if (code == "storage" && app !is ExtendedApp) "internal" else code, message)
     }
@@ -23,6 +23,9 @@ class EngageClient(url: String, user: String, context: JSONObject, store: Store,
     fun background(): Future<*> = worker.submit(session::background)
 
     fun close(): Future<*> = worker.submit(session::close)
+
+    /** Reports the user's touch or key, so that new offers come to this device. It rarely sends a message (S1). */
+    fun markUsed(): Future<*> = worker.submit(session.usage::markUsed)
 
     /** Acks that steps 1 to `step` of the open view are done. Step 0 means that it is shown (C13). */
     fun ack(offer: JSONObject, step: Int, data: Any? = null): Future<*> =
@@ -41,7 +44,10 @@ class EngageClient(url: String, user: String, context: JSONObject, store: Store,
     fun look(): Future<*> = worker.submit(views::update)
 
     /** Reports that the user has started to type or select in a view of an [ExtendedApp] (C45). */
-    fun markStarted(offer: JSONObject): Future<*> = worker.submit { session.deliveries[offer.key]?.isStarted = true }
+    fun markStarted(offer: JSONObject): Future<*> = worker.submit {
+        session.usage.markUsed()
+        session.deliveries[offer.key]?.isStarted = true
+    }
 
     /** Reports that a notice was shown. */
     fun seen(notice: JSONObject): Future<*> = worker.submit { session.seen(notice) }

@@ -1,4 +1,5 @@
-// Comments such as "C4" in this folder name the rules of docs/reference/client-protocol.md.
+// Comments such as "C4" in this folder name the rules of docs/reference/client-protocol.md, and S1 to S5 are the
+// screen guarantees.
 package engage
 
 import org.json.JSONArray
@@ -46,6 +47,7 @@ internal class Session(
     private val outbox = Outbox(store, user, worker.report)
     private val events = Events(store, user, connection, outbox::nextRef, worker.report)
     private val deferrals = Deferrals(connection, outbox)
+    val usage = Usage(worker.clock, connection)
     val requests = Requests(worker, connection, outbox)
     val deliveries = Deliveries(outbox, deferrals, listener)
 
@@ -60,6 +62,7 @@ internal class Session(
     val awaitsResponse: Boolean get() = outbox.entries.isNotEmpty() || events.awaitsResponse || requests.awaitsResponse
 
     fun foreground() { // C24, C26
+        if (isInBackground) usage.markUsed()
         isInBackground = false
         connection.reconnect()
     }
@@ -71,13 +74,15 @@ internal class Session(
     }
 
     fun close() {
-        connection.disconnect(State.CLOSED)
+        connection.close()
         post()
     }
 
     /** Stores and sends an ack or a dismiss. Returns whether it was stored. */
     fun record(offer: JSONObject, type: String, step: Int, data: Any?, revision: Any?): Boolean {
         val entry = outbox.add(offer, type, step, data, revision) ?: return false
+        // An ack of step 0 needs no action from the user.
+        if (type == "dismiss" || step >= 1) usage.markUsed()
         // The key may have been withdrawn and offered again since its view opened.
         val held = deliveries[offer.key]
         if (type == "ack") for (one in setOfNotNull(offer, held?.offer)) one.advance(step, data)
@@ -118,6 +123,7 @@ internal class Session(
             "type" to "hello",
             "device" to device,
             "context" to context,
+            "idle_ms" to usage.idleMs,
             "defer" to listener.isExtended,
             "open" to JSONArray(deliveries.openKeys()),
             "acks" to withoutRefs(acks),
@@ -131,6 +137,7 @@ internal class Session(
             "offer" -> deliveries.hold(message)
             "update", "progress" -> deliveries.change(message)
             "withdraw" -> deliveries.withdraw(message)
+            "report_use" -> usage.isReportDue = true
             "grant" -> deferrals.grant(message)
             "notice" -> if (isNew(message)) listener.notice(message)
             "tracked" -> events.respond(message)
@@ -167,6 +174,7 @@ internal class Session(
     }
 
     private fun welcome(message: JSONObject) { // C9
+        usage.isReportDue = false
         linkSchemes = message.optJSONArray("link_schemes") ?: JSONArray()
         val responses = listOf("acks", "dismissals").flatMap { message.optJSONArray(it).itemsOf<JSONObject>() }
         responses.zip(helloEntries) { response, entry -> applyResponse(response.put("ref", entry["ref"])) }

@@ -20,7 +20,7 @@ internal fun newWorkerThread(): ScheduledExecutorService = ScheduledThreadPoolEx
 }
 
 /** Runs actions in order, and reports their exceptions. */
-internal class Worker(private val thread: ScheduledExecutorService, val report: Report) {
+internal class Worker(private val thread: ScheduledExecutorService, val clock: Clock, val report: Report) {
     fun submit(action: () -> Unit): Future<*> = CompletableFuture.runAsync({ run(action) }, thread)
 
     fun schedule(ms: Long, action: () -> Unit): Future<*> = thread.schedule({ run(action) }, ms, TimeUnit.MILLISECONDS)

@@ -1,7 +1,6 @@
 package engage.android
 
 import android.app.Application
-import android.net.ConnectivityManager
 import engage.RequestResult
 import org.junit.Assert.assertEquals
 import org.junit.Assert.assertFalse
@@ -9,9 +8,7 @@ import org.junit.Assert.assertSame
 import org.junit.Assert.assertTrue
 import org.junit.Test
 import org.robolectric.RuntimeEnvironment
-import org.robolectric.Shadows.shadowOf
 import org.robolectric.annotation.Config
-import org.robolectric.shadows.ShadowNetwork
 import java.lang.reflect.Modifier
 import java.util.Collections
 import java.util.IdentityHashMap
@@ -78,8 +75,7 @@ class LifecycleTest : Phone() {
         until("the ack is confirmed") { !isStored("\"ack\"") }
         fault("half-open")
         getToken = { error("the app's server is down") }
-        val connectivity = shadowOf(application.getSystemService(ConnectivityManager::class.java))
-        connectivity.networkCallbacks.single().onAvailable(ShadowNetwork.newInstance(77))
+        onNewNetwork()
         takeError("no_token")
         waitForOffers()
     }

@@ -1,6 +1,7 @@
 package engage.android
 
 import android.app.Activity
+import android.net.ConnectivityManager
 import android.os.Bundle
 import android.os.Looper
 import android.view.View
@@ -17,6 +18,7 @@ import org.robolectric.RuntimeEnvironment
 import org.robolectric.Shadows.shadowOf
 import org.robolectric.android.controller.ActivityController
 import org.robolectric.annotation.Config
+import org.robolectric.shadows.ShadowNetwork
 import java.io.File
 import java.util.UUID
 import java.util.concurrent.Callable
@@ -89,6 +91,11 @@ abstract class Phone {
     fun <T : FormActivity> open(type: Class<T>) = Robolectric.buildActivity(type).setup().windowFocusChanged(true)!!
 
     fun fault(name: String) = Harness.call("fault", name)
+
+    fun onNewNetwork() {
+        val connectivity = shadowOf(application.getSystemService(ConnectivityManager::class.java))
+        connectivity.networkCallbacks.single().onAvailable(ShadowNetwork.newInstance(77))
+    }
 
     fun api(method: String, path: String, body: String = "{}") = Harness.call("api", method, path, JSONObject(body))
 

@@ -6,10 +6,16 @@ import android.os.Bundle
 import android.view.View
 import android.view.ViewTreeObserver
 
+internal enum class Input { KEY, TAP }
+
 /** Follows the app's Activities, and calls `onChange` when their state, focus or layout may have changed. */
-internal class Activities(private val onChange: () -> Unit) : Application.ActivityLifecycleCallbacks {
+internal class Activities(private val onInput: (Input) -> Unit, private val onChange: () -> Unit) :
+    Application.ActivityLifecycleCallbacks {
     private val started = HashSet<Activity>()
     private val resumed = HashMap<Activity, WindowListener>()
+
+    /** These stay through a pause. Otherwise each resume would add one, once another library has wrapped them. */
+    private val inputCallbacks = HashMap<Activity, InputCallback>()
 
     /** The Activity that was last resumed or focused, until it is destroyed. Split screens can resume several. */
     var latest: Activity? = null
@@ -20,6 +26,7 @@ internal class Activities(private val onChange: () -> Unit) : Application.Activi
 
     fun clear() {
         resumed.keys.toList().forEach(::onActivityPaused)
+        inputCallbacks.keys.toList().forEach(::removeInputCallback)
         started.clear()
         latest = null
     }
@@ -31,6 +38,9 @@ internal class Activities(private val onChange: () -> Unit) : Application.Activi
     }
 
     override fun onActivityResumed(activity: Activity) {
+        inputCallbacks.getOrPut(activity) {
+            InputCallback.install(activity.window, { onInput(Input.KEY) }, { onInput(Input.TAP) })
+        }
         // An Activity with a dialog's theme is too small for a view, which stays behind it.
         if (!activity.window.isFloating) {
             latest = activity
@@ -52,6 +62,7 @@ internal class Activities(private val onChange: () -> Unit) : Application.Activi
     }
 
     override fun onActivityDestroyed(activity: Activity) {
+        removeInputCallback(activity)
         if (latest === activity) latest = resumed.keys.firstOrNull()
         onChange()
     }
@@ -59,6 +70,10 @@ internal class Activities(private val onChange: () -> Unit) : Application.Activi
     override fun onActivityCreated(activity: Activity, savedInstanceState: Bundle?) {}
 
     override fun onActivitySaveInstanceState(activity: Activity, outState: Bundle) {}
+
+    private fun removeInputCallback(activity: Activity) {
+        inputCallbacks.remove(activity)?.remove(activity.window)
+    }
 
     private inner class WindowListener(private val activity: Activity) :
         ViewTreeObserver.OnWindowFocusChangeListener,

@@ -1,28 +1,14 @@
 package engage.android;
 
-import android.view.ActionMode;
 import android.view.KeyEvent;
-import android.view.KeyboardShortcutGroup;
-import android.view.Menu;
-import android.view.MenuItem;
-import android.view.MotionEvent;
-import android.view.SearchEvent;
-import android.view.View;
 import android.view.Window;
-import android.view.WindowManager;
-import android.view.accessibility.AccessibilityEvent;
-import java.util.List;
 
-/**
- * Takes the back key before an Activity gets it, and passes on everything else. It is in Java because Kotlin's
- * delegation skips default methods, and throws for the null menus that some toolbars pass.
- */
-final class BackKeyCallback implements Window.Callback {
-    private final Window.Callback app;
+/** Takes the back key before an Activity gets it, and passes on everything else. */
+final class BackKeyCallback extends ForwardingCallback {
     private Runnable onBack;
 
     private BackKeyCallback(Window.Callback app, Runnable onBack) {
-        this.app = app;
+        super(app);
         this.onBack = onBack;
     }
 
@@ -32,48 +18,15 @@ final class BackKeyCallback implements Window.Callback {
         return callback;
     }
 
-    /** If another library has wrapped this callback since, it stays in place and passes on the back key too. */
+    /** A callback that must stay in place passes on the back key too. */
     void remove(Window window) {
         onBack = null;
-        if (window.getCallback() == this) window.setCallback(app);
+        unwrap(window);
     }
 
     @Override public boolean dispatchKeyEvent(KeyEvent e) {
-        if (onBack == null || e.getKeyCode() != KeyEvent.KEYCODE_BACK) return app.dispatchKeyEvent(e);
+        if (onBack == null || e.getKeyCode() != KeyEvent.KEYCODE_BACK) return super.dispatchKeyEvent(e);
         if (e.getAction() == KeyEvent.ACTION_UP && !e.isCanceled()) onBack.run();
         return true;
     }
-
-    @Override public boolean dispatchKeyShortcutEvent(KeyEvent e) { return app.dispatchKeyShortcutEvent(e); }
-    @Override public boolean dispatchTouchEvent(MotionEvent e) { return app.dispatchTouchEvent(e); }
-    @Override public boolean dispatchTrackballEvent(MotionEvent e) { return app.dispatchTrackballEvent(e); }
-    @Override public boolean dispatchGenericMotionEvent(MotionEvent e) { return app.dispatchGenericMotionEvent(e); }
-    @Override public boolean dispatchPopulateAccessibilityEvent(AccessibilityEvent e) {
-        return app.dispatchPopulateAccessibilityEvent(e);
-    }
-    @Override public View onCreatePanelView(int id) { return app.onCreatePanelView(id); }
-    @Override public boolean onCreatePanelMenu(int id, Menu menu) { return app.onCreatePanelMenu(id, menu); }
-    @Override public boolean onPreparePanel(int id, View view, Menu menu) { return app.onPreparePanel(id, view, menu); }
-    @Override public boolean onMenuOpened(int id, Menu menu) { return app.onMenuOpened(id, menu); }
-    @Override public boolean onMenuItemSelected(int id, MenuItem item) { return app.onMenuItemSelected(id, item); }
-    @Override public void onWindowAttributesChanged(WindowManager.LayoutParams p) { app.onWindowAttributesChanged(p); }
-    @Override public void onContentChanged() { app.onContentChanged(); }
-    @Override public void onWindowFocusChanged(boolean hasFocus) { app.onWindowFocusChanged(hasFocus); }
-    @Override public void onAttachedToWindow() { app.onAttachedToWindow(); }
-    @Override public void onDetachedFromWindow() { app.onDetachedFromWindow(); }
-    @Override public void onPanelClosed(int id, Menu menu) { app.onPanelClosed(id, menu); }
-    @Override public boolean onSearchRequested() { return app.onSearchRequested(); }
-    @Override public boolean onSearchRequested(SearchEvent e) { return app.onSearchRequested(e); }
-    @Override public ActionMode onWindowStartingActionMode(ActionMode.Callback callback) {
-        return app.onWindowStartingActionMode(callback);
-    }
-    @Override public ActionMode onWindowStartingActionMode(ActionMode.Callback callback, int type) {
-        return app.onWindowStartingActionMode(callback, type);
-    }
-    @Override public void onActionModeStarted(ActionMode mode) { app.onActionModeStarted(mode); }
-    @Override public void onActionModeFinished(ActionMode mode) { app.onActionModeFinished(mode); }
-    @Override public void onProvideKeyboardShortcuts(List<KeyboardShortcutGroup> groups, Menu menu, int device) {
-        app.onProvideKeyboardShortcuts(groups, menu, device);
-    }
-    @Override public void onPointerCaptureChanged(boolean hasCapture) { app.onPointerCaptureChanged(hasCapture); }
 }

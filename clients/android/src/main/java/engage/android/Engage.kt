@@ -40,7 +40,8 @@ class Engage(application: Application, url: String, tokenProvider: TokenProvider
     }
 
     private val main = MainThread()
-    private val host: ViewHost = ViewHost(application, main) { sessions.setScene(it) }
+    private val host: ViewHost =
+        ViewHost(application, main, onInput = { sessions.markInput() }) { sessions.setScene(it) }
     private val sessions: Sessions = Sessions(application, url.trim().trimEnd('/'), tokenProvider, main, host)
 
     init {

@@ -64,10 +64,14 @@ internal class Presentation(val entry: Entry, private val views: UserViews) : Op
     }
 
     private fun saveDraft(draft: JSONObject) {
+        val input = draft.getJSONObject("input")
+        val hasInput = !input.keys().asSequence().all(input::isNull)
+        // The renderer also repeats a draft that it has restored.
+        val isChanged = input.toString() != drafts.read(delivery.key)?.opt("input")?.toString()
+        if (hasInput && isChanged) session.usage.markUsed()
+        if (hasInput) delivery.isStarted = true
         // A message that crosses a withdrawal must not store the draft again.
         if (delivery in session.deliveries) drafts.write(user, delivery.key, draft)
-        val input = draft.getJSONObject("input")
-        if (!input.keys().asSequence().all(input::isNull)) delivery.isStarted = true
     }
 
     private fun finish(message: JSONObject) {

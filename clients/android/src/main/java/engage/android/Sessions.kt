@@ -6,6 +6,8 @@ import android.net.ConnectivityManager
 import android.net.Network
 import android.os.Build
 import android.os.Process
+import android.os.SystemClock
+import engage.Clock
 import engage.RequestResult
 import engage.Session
 import engage.State
@@ -27,7 +29,8 @@ internal class Sessions(
     private val main: MainThread,
     private val host: ViewHost,
 ) {
-    private val worker = Worker(libraryThread) { code, message ->
+    private val clock = Clock(systemSleepMs = { SystemClock.elapsedRealtime() - SystemClock.uptimeMillis() })
+    private val worker = Worker(libraryThread, clock) { code, message ->
         if (code != "cannot_connect" || network != null) main.report(code, message)
     }
     private val store by lazy { FileStore(File(application.noBackupFilesDir, "engage")) }
@@ -73,6 +76,8 @@ internal class Sessions(
         if (hasMoved) followLifecycle()
         views?.queue?.look(scene, viewFilter)
     }
+
+    fun markInput(): Unit = submit { views?.session?.usage?.markUsed() }
 
     fun track(event: String, properties: JSONObject?): Unit =
         submit { viewsFor("track")?.session?.track(event, properties) }

@@ -44,9 +44,10 @@ internal data class Options(
 internal class ViewHost(
     private val application: Application,
     private val main: MainThread,
+    onInput: (Input) -> Unit,
     private val onScene: (Scene) -> Unit,
 ) : Display {
-    private val activities = Activities { main.guard(::refresh) }
+    private val activities = Activities(onInput = { main.guard { onInput(it) } }) { main.guard(::refresh) }
     private var options = Options()
     private var user: String? = null
     private var screen = ""
