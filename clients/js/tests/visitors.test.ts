@@ -151,7 +151,7 @@ test("a visitor is merged only on request, once, and after its answers", async (
   const traffic: unknown[] = [];
   user.engage.on("message", ({ message }) => traffic.push(message.visitor_token));
   await close(await user.open());
-  assert.deepEqual(world.server.received.slice(-2).map(({ type }) => type), ["ack", "hello"]);
+  assert.deepEqual(world.server.received.slice(-3).map(({ type }) => type), ["ack", "hello", "visible"]);
   assert.deepEqual(world.server.delivery("visitor-1", "nps")?.data, { score: 9 });
   await close(await signIn("ann", { mergeVisitor: true }).open());
   assert.deepEqual([mergedTokens(), traffic.filter(Boolean)], [[world.server.token("visitor-1")], ["…"]]);

@@ -3,11 +3,11 @@
  * network.
  */
 import { addEventListener as onNetworkChange } from "@react-native-community/netinfo";
-import { AppState } from "react-native";
-import type { Engage } from "../../js/src/types.ts";
+import { AppState, Keyboard } from "react-native";
+import type { ViewClient } from "../../js/src/deliveries/for-views.ts";
 
 /** Returns a function that stops following the app. */
-export function followLifecycle(engage: Engage): () => void {
+export function followLifecycle(engage: ViewClient): () => void {
   // iOS also reports "inactive", for example during Face ID. That is too brief to justify a new connection.
   const isInBackground = (): boolean => AppState.currentState === "background";
   const isDisconnected = (): boolean => engage.state.name === "waiting" && engage.state.code === "hidden";
@@ -31,8 +31,12 @@ export function followLifecycle(engage: Engage): () => void {
     if (hasChanged && isConnected && !isInBackground() && engage.state.name !== "closed") engage.reconnect();
   });
 
+  // React Native has no event for the app's touches. An opening keyboard is the nearest sign of use.
+  const keyboard = Keyboard.addListener("keyboardDidShow", () => engage.noteInput?.());
+
   return () => {
     appState.remove();
+    keyboard.remove();
     stopState();
     stopNetwork();
   };

@@ -3,11 +3,12 @@
  * the scheduler chooses, and applies the user's actions to their deliveries.
  */
 import { AppState, Keyboard } from "react-native";
+import type { ViewClient } from "../../js/src/deliveries/for-views.ts";
 import { accepting, mayOpen } from "../../js/src/deliveries/view-gate.ts";
 import { keyOf } from "../../js/src/protocol/wire.ts";
 import type { Facts, Presence, ViewFacts, ViewId } from "../../js/src/scheduler/facts.ts";
 import type { Action } from "../../js/src/scheduler/plan.ts";
-import type { Delivery, Engage, Notice } from "../../js/src/types.ts";
+import type { Delivery, Notice } from "../../js/src/types.ts";
 import { hasInput } from "../../js/src/ui/drafts/answers.ts";
 import { openEntry, userOf } from "../../js/src/ui/drafts/draft-list.ts";
 import { countDelay } from "../../js/src/ui/queue/delay.ts";
@@ -53,7 +54,7 @@ let viewCount = 0;
 
 /** Calls `onChange` with the view that must be on screen. `language` returns the language that the app has chosen. */
 export function createViewQueue(
-  engage: Engage,
+  engage: ViewClient,
   drafts: Drafts,
   onChange: (view: OpenView | undefined) => void,
   language: () => string | undefined,
@@ -156,7 +157,10 @@ export function createViewQueue(
         case "draft":
           // A message that crosses a withdrawal must not store the draft again.
           if (engage.deliveries.includes(subject)) draft.write(event.draft);
-          if (hasInput(event.draft.input)) subject.markStarted();
+          if (hasInput(event.draft.input)) {
+            subject.markStarted();
+            engage.noteInput?.();
+          }
           break;
         case "complete":
         case "dismiss":

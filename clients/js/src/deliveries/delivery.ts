@@ -12,6 +12,8 @@ import { offeredOf } from "../protocol/words.ts";
 export interface Shower {
   /** Rejects only for good. `onSaved` is called if the word is stored before it is confirmed. */
   say(word: Word, onSaved: () => void): Promise<Confirmed>;
+  /** The user has acted on it. */
+  acted(): void;
   /** It is off the screen; `isForNow`: it may come again. */
   left(isForNow?: boolean): void;
   /** It is on the screen now, or no longer, and nobody is done with it. */
@@ -75,6 +77,8 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
     // One that is refused must not take the place of one that is not, nor may one be kept for ever that fits into no frame.
     if (step !== undefined && !(step >= 0 && step <= steps)) throw failure("step_out_of_range");
     if (sizeOf(JSON.stringify([data])) > DATA_MAX_BYTES + 2) throw failure("too_large");
+    // Views repeat a step by themselves, for example to record that a tour's stop has appeared.
+    if (step === undefined || step >= message.step) shower.acted();
     if (step !== undefined) take(advanced(message, step, data));
     const finished = step === undefined && data !== undefined ? message.step - 1 : undefined;
     const confirmed = await shower.say({ id, window, step, finished, data, revision: message.revision }, onSaved);
@@ -102,7 +106,10 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
     on,
     shown: () => say(0),
     step: (step, data) => (step === steps ? leaving : say)(step, data),
-    draft: (data) => say(message.step - 1, data),
+    draft(data) {
+      shower.acted();
+      return say(message.step - 1, data);
+    },
     markStarted() {
       isStarted = true;
     },

@@ -6,6 +6,7 @@ import { findEnvironment } from "../platform/environment.ts";
 import { failure } from "../platform/error.ts";
 import type { Presence, QueuedEvent, Status, ToTab, Word } from "../protocol/hub.ts";
 import { type LifeCycle, watchLifeCycle } from "../platform/life-cycle.ts";
+import type { ViewClient } from "./for-views.ts";
 import { createOfferHandlers } from "./offers.ts";
 import { type Pending, rejectPending, reportSaved, settlePending } from "./pending.ts";
 import { whenReady } from "./ready.ts";
@@ -13,7 +14,8 @@ import { detectInvalidToken, detectRejectedToken } from "./rejected-token.ts";
 import { createRequester } from "./requester.ts";
 import { createTabs, type Tabs } from "../tabs/tabs.ts";
 import { createTracker } from "./tracker.ts";
-import type { Confirmed, Connect, Delivery, Engage, Events, WithdrawReason } from "../types.ts";
+import type { Confirmed, Connect, Delivery, Events, WithdrawReason } from "../types.ts";
+import { createUsage } from "./usage.ts";
 import { usesCap, type ViewListener } from "./view-gate.ts";
 import { createAllows, isAllowed } from "./when.ts";
 import { type ConfirmedMessage, keyOf, type OfferMessage } from "../protocol/wire.ts";
@@ -25,7 +27,7 @@ const UNHEARD_MS = 1_000;
 /** Starts a client. It connects by itself, and again after every loss, until it is closed. */
 export const connect: Connect = (options) => {
   const environment = findEnvironment(options.environment);
-  const { setTimeout, now, random, document } = environment;
+  const { setTimeout, random } = environment;
   const { on, has, emit } = createEmitter<Events>();
   /** On the screen, by key. */
   const screen = new Map<string, Shown>();
@@ -40,8 +42,7 @@ export const connect: Connect = (options) => {
   let isSeen: boolean | undefined;
   /** The device has no connection that is known to be alive, though it counts as open. */
   let isResting: boolean | undefined;
-  /** When the person last came to this page, or took to its window. */
-  let usedAt = 0;
+  const usage = createUsage(environment);
   /** None before somebody listens: what is made while something is rendered may never be used. */
   let tabs: Tabs | undefined;
   let page: LifeCycle | undefined;
@@ -52,16 +53,20 @@ export const connect: Connect = (options) => {
     emit("change");
   };
 
+  const isPageVisible = (): boolean => (visible === "page" ? !!page?.isVisible() : visible);
+  /** The result of `isPageVisible` at the last change. */
+  let wasPageVisible = false;
+
   /** Who doesn't listen shows nothing: others shall. */
-  const isVisible = (): boolean => (has("offer") || has("notice")) && (visible === "page" ? !!page?.isVisible() : visible);
+  const isVisible = (): boolean => (has("offer") || has("notice")) && isPageVisible();
 
   /** How this page is; `whole`: to one that knows nothing of it. */
   const presence = (whole?: boolean): Presence => {
     const open = [...[...screen.values()].map((shown) => shown.offer()), ...queue.values()].filter((offer) => !!offer);
     const words = [...pending].map(([n, [word]]) => [n, word] as const);
-    const waiting = [...queue.keys(), ...[...screen.keys()].filter((key) => screen.get(key)?.isWaiting())];
+    const waiting = [...queue.keys(), ...[...screen.keys()].filter((key) => screen.get(key)?.isWaiting() || usage.isUnattended(key))];
     const unanswered = whole && { open, words, events: tracker.unanswered(), requested: requester.unanswered() };
-    return { type: "here", visible: (isSeen = isVisible()), usedAt, open: [], words: [], waiting, requests: [...requests.values()], device: engage.device, ...unanswered };
+    return { type: "here", visible: (isSeen = isVisible()), ...usage.times(), isReleased: visible === false, open: [], words: [], waiting, requests: [...requests.values()], device: engage.device, ...unanswered };
   };
 
   /** Tells the device what is on the screen. Later: it may be in the midst of handing out something. */
@@ -82,30 +87,48 @@ export const connect: Connect = (options) => {
 
   const requester = createRequester(environment, (request) => {
     // The tab that was used last gets the offer.
-    usedAt = now();
+    usage.act();
     if (engage.state.name === "closed") abandon(engage.state.code);
-    else listened()?.post({ ...presence(), requested: [request] });
+    else listened()?.post({ ...presence(), isUse: true, requested: [request] });
   });
 
   /** Returns whether a delivery may be shown now. */
   const resume = (offer: OfferMessage, missing?: number): boolean => !(askToResume(offer, missing) && canDefer);
 
-  /** What comes into view, or is loaded, beside the window that has the focus is not in use. */
-  const used = (): void => {
-    if (document?.hasFocus?.() !== false) usedAt = now();
-    tabs?.post(presence());
+  const noteInput = (): void => {
+    if (!isClosed && isPageVisible() && usage.act()) tabs?.post({ ...presence(), isBeat: true, isUse: true });
   };
 
+  const focused = (): void => {
+    usage.arrive();
+    tabs?.post({ ...presence(), isUse: true });
+  };
+
+  /** The page's visibility has changed, or the app has begun or stopped to listen. */
   const looked = (): void => {
+    const hasReturned = isPageVisible() && !wasPageVisible;
+    wasPageVisible = isPageVisible();
     // Until the device says how it is: after a long sleep nobody knows what another one has shown.
     isResting = true;
     tabs?.flush(); // A hidden page can be frozen or killed without another event.
-    used();
+    if (hasReturned) usage.arrive();
+    tabs?.post({ ...presence(), isUse: hasReturned });
     engage.look();
   };
 
+  const visibilityChanged = (): void => {
+    usage.preferWindow();
+    looked();
+  };
+
+  const left = (): void => {
+    if (engage.user) usage.save();
+    tabs?.leave();
+  };
+
   const restored = (): void => {
-    usedAt = now();
+    usage.act();
+    wasPageVisible = isPageVisible();
     tabs?.back();
     engage.look();
   };
@@ -113,8 +136,10 @@ export const connect: Connect = (options) => {
   const listened = (): Tabs | undefined => {
     if (isClosed) return undefined;
     if (!tabs) {
-      used();
-      page = watchLifeCycle(environment, { onVisibility: looked, onActivity: used, onLeave: () => tabs?.leave(), onRestore: restored });
+      const onOnline = (): void => tabs?.post(presence());
+      page = watchLifeCycle(environment, { onVisibility: visibilityChanged, onFocus: focused, onOnline, onInput: noteInput, onLeave: left, onRestore: restored });
+      wasPageVisible = isPageVisible();
+      usage.start(wasPageVisible);
       tabs = createTabs(options, environment, { pageState: page.pageState, told, presence });
     } else if (isSeen !== isVisible()) looked();
     show();
@@ -123,6 +148,7 @@ export const connect: Connect = (options) => {
 
   const leave = (key: string): void => {
     screen.delete(key);
+    usage.forget(key);
     refresh();
     show();
   };
@@ -154,6 +180,7 @@ export const connect: Connect = (options) => {
       const shown: Shown = createDelivery(message, {
         say,
         stands,
+        acted: noteInput,
         defer: (missing) => void (screen.get(key) === shown && setDeferred(shown.offer() || message, true, missing)),
         resume: (missing) => screen.get(key) === shown && resume(shown.offer() || message, missing),
         left(isForNow) {
@@ -205,6 +232,7 @@ export const connect: Connect = (options) => {
     const shown = screen.get(key);
     queue.delete(key);
     requests.delete(key);
+    usage.forget(key);
     if (!shown || (mayFinish && shown.outlastsQuota())) return;
     screen.delete(key);
     shown.withdrawn(reason);
@@ -232,11 +260,13 @@ export const connect: Connect = (options) => {
     refresh();
   };
 
-  const status = ({ isResting: rests, canDefer: defers, ...next }: Pick<Status, "state" | "isResting" | "canDefer">): void => {
+  const status = (next: Status): void => {
     const before = JSON.stringify(engage.state);
-    isResting = rests;
-    canDefer = defers;
-    const { state } = Object.assign(engage, next);
+    const { state, user, device, pending } = next;
+    isResting = next.isResting;
+    canDefer = next.canDefer;
+    usage.update(next);
+    Object.assign(engage, { state, user, device, pending });
     if (state.name === "closed") abandon(state.code);
     if (before !== JSON.stringify(state)) emit("state", state);
     checkRejection(state);
@@ -249,6 +279,7 @@ export const connect: Connect = (options) => {
     if (isClosed) return;
     switch (message.type) {
       case "offer":
+        usage.offered(message);
         return offered(message);
       case "withdraw":
         return withdraw(keyOf(message), message.reason, message.may_finish);
@@ -281,7 +312,7 @@ export const connect: Connect = (options) => {
     }
   };
 
-  const engage: { -readonly [Name in keyof Engage]: Engage[Name] } = {
+  const engage: { -readonly [Name in keyof ViewClient]: ViewClient[Name] } = {
     state: { name: "connecting", url: [options.url].flat()[0] as string, transport: "websocket" },
     user: undefined,
     device: "",
@@ -300,6 +331,7 @@ export const connect: Connect = (options) => {
       };
     },
     allows,
+    noteInput,
     look() {
       released.clear();
       show();
@@ -309,16 +341,18 @@ export const connect: Connect = (options) => {
     },
     setVisible(next) {
       visible = next;
-      looked();
+      visibilityChanged();
     },
     isVisible,
     disconnect: () => tabs?.disconnect(),
     reconnect: () => void (isClosed || tabs?.post({ type: "reconnect" })),
     async close() {
       isClosed = true;
+      visible = false;
       page?.stop();
       const saved = tabs?.close();
-      status({ state: { name: "closed", code: "closed", reason: "closed" } });
+      const { user, device, pending } = engage;
+      status({ state: { name: "closed", code: "closed", reason: "closed" }, user, device, pending });
       await saved;
     },
   };

@@ -1,8 +1,8 @@
 /**
- * What the built-in views know about a delivery beyond the public interface. Everything is optional, because an app's
+ * What the built-in views know about the client beyond its public interface. Everything is optional, because an app's
  * tests may pass the views a client of their own.
  */
-import type { Delivery } from "../types.ts";
+import type { Delivery, Engage } from "../types.ts";
 
 export interface Deadlines {
   /** The time for which the view may still appear for the first time. */
@@ -11,4 +11,9 @@ export interface Deadlines {
 
 export interface ViewDelivery extends Delivery {
   deadlines?(): Deadlines;
+}
+
+export interface ViewClient extends Engage {
+  /** Reports input that the client cannot notice itself, such as input inside a view. */
+  noteInput?(): void;
 }

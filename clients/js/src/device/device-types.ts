@@ -6,6 +6,8 @@ import type { Line } from "../connection/line.ts";
 
 export interface DeviceEvents {
   isCached(): boolean;
+  /** The current state of the tab that runs the device. */
+  presence(): Presence;
   /** Returns the device ID for the browser's generated ID. They differ if each tab is a separate device. */
   ownId(browserId: string): Promise<string>;
   /** Resolves when this device may speak for the user and device that the name stands for, with what is to be done before it connects. That tells whether another one led before. */
@@ -23,6 +25,8 @@ export interface Device {
   submit(event: QueuedEvent): void;
   /** Sends the unconfirmed messages by beacon: those of `tab` if it is given, and otherwise the device's. */
   flush(tab?: Presence): void;
+  /** The app is closing the client of `tab`, which runs the device. Unless another tab is visible, the server may move everything. */
+  release(tab: string): void;
   /** Others go on: what is kept is in the storage, what is shown is known to the tabs. */
   forget(): void;
   /** Disconnects and forgets everything, so that another tab can lead. A cached page also releases the stores. */

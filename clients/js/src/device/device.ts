@@ -2,6 +2,7 @@
  * This device, as the server knows it: one line, one outbox, whatever is on the screens of its tabs. Where tabs act as one device, one of them runs it; each tab talks to it
  * by `FromTab` and hears `ToTab`.
  */
+import { createAttention } from "./attention.ts";
 import { sendByBeacon } from "./beacon.ts";
 import { inTime } from "../platform/deadline.ts";
 import { createDeferrals } from "./deferrals.ts";
@@ -28,8 +29,9 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
   let outbox = createOutbox();
   let screen = createScreen(outbox, tell);
   let state: State | undefined;
-  /** None: the node can't take now what has no answer of its own. Nobody knows whether that is this or the token: both are said again. */
-  let toldVisible: boolean | undefined = true;
+  const attention = createAttention(now);
+  /** The node has rejected a message that has no response. It may have been the token or the visibility, so both are sent again. */
+  let mustRepeatToken = false;
   let helloRefs: number[] = [];
   const deferrals = createDeferrals(environment, () => void pump());
   let canRequest: boolean | undefined;
@@ -61,7 +63,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
   });
 
   const status = (tab = ALL): void => {
-    if (state) tell(tab, { type: "status", status: { state, user: session.userId, device: session.deviceId, pending: outbox.size(), isResting: !line.isSure(), canDefer: true } });
+    if (state) tell(tab, { type: "status", status: { state, user: session.userId, device: session.deviceId, pending: outbox.size(), isResting: !line.isSure(), canDefer: true, ...attention.status() } });
   };
 
   const save = (): void => {
@@ -83,8 +85,9 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     budget = Math.min(BURST, budget + (now() - budgetAt) * PER_MS);
     budgetAt = now();
     const messages: ClientMessage[] = [];
-    if (toldVisible === undefined) messages.push({ type: "token", token: session.bearer });
-    if (screen.isVisible() !== toldVisible) messages.push({ type: "visible", visible: (toldVisible = screen.isVisible()) });
+    if (mustRepeatToken) messages.push({ type: "token", token: session.bearer });
+    mustRepeatToken = false;
+    messages.push(...attention.takeMessages(screen.visibility()));
     const entries = outbox.unsent(line.count());
     const leaving = fitting(entries.slice(0, Math.max(0, budget - messages.length)), 0, messageOf);
     for (const entry of leaving) {
@@ -151,8 +154,9 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     outbox.again();
     deferrals.reset();
     requests.resend();
-    toldVisible = screen.isVisible();
-    const [message, refs] = buildHello(options, { token, device: session.deviceId, visible: toldVisible, open: screen.open() }, outbox.unsent(line.count()));
+    mustRepeatToken = false;
+    attention.record(host.presence());
+    const [message, refs] = buildHello(options, { token, device: session.deviceId, ...attention.greet(screen.visibility()), open: screen.open() }, outbox.unsent(line.count()));
     helloRefs = refs;
     return message;
   };
@@ -177,7 +181,11 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
         return answered(message, message.ref);
       case "error":
         if (message.ref !== undefined) return answered(message, message.ref);
-        if (message.retry) toldVisible = void pumpIn();
+        if (message.retry) {
+          mustRepeatToken = true;
+          attention.repeat();
+          pumpIn();
+        }
         return failed(message.code, message.message, message.retry);
       case "withdraw":
         return void (screen.release(message) && tell(ALL, message));
@@ -186,6 +194,9 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
         return void (screen.change(message) && tell(ALL, message));
       case "notice":
         return void (screen.isNewNotice(message, now()) && tell(screen.active() ?? ALL, message));
+      case "report_use":
+        attention.requestUse();
+        return status();
       case "pong":
         return status();
       case "window":
@@ -240,9 +251,11 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
         if (line.phase() === "open") line.send([message]);
       } else {
         if (message.type === "here") {
-          const { visible, usedAt = now(), open, waiting = [], words, isBeat } = message;
+          const { visible, usedAt = now(), open, waiting = [], words, isBeat, isReleased } = message;
           session.deviceId ||= message.device;
-          screen.tabs.set(from, { visible, usedAt });
+          const activeBefore = screen.active();
+          screen.tabs.set(from, { visible, usedAt, isReleased });
+          attention.record(message);
           // A restored page may show a delivery that has ended since. Only a hello can find that out.
           if (open.filter((offer) => screen.adopt(offer, from)).length && /^open/.test(line.phase())) line.restart();
           screen.setTabState(from, waiting, message.requests ?? []);
@@ -251,7 +264,8 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
           requests.enqueue(message.requested ?? []);
           // Somebody is there: a good time to see whether the connection is alive.
           if (!isBeat) line.resume();
-          status(from);
+          // The other tabs must learn that they were not used last.
+          status(message.isUse || screen.active() !== activeBefore ? ALL : from);
         } else if (screen.tabs.delete(from)) {
           // The person may have signed out there.
           line.renew();
@@ -268,6 +282,10 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     flush(tab) {
       session.deviceId ||= tab?.device ?? "";
       flush(tab?.words.map(([, word]) => word), tab?.events);
+    },
+    release(tab) {
+      const isOtherVisible = [...screen.tabs].some(([other, { visible }]) => visible && other !== tab);
+      if (line.phase() === "open" && !isOtherVisible) void line.send(attention.takeMessages("released"));
     },
     forget,
     stepDown() {

@@ -1,6 +1,7 @@
 /**
  * What this device holds, and which of its tabs shows it. It sends the tabs their offers.
  */
+import type { Visibility } from "./attention.ts";
 import type { DeviceEvents } from "./device-types.ts";
 import { createNoticeFilter, type NoticeFilter } from "./notices.ts";
 import type { Outbox } from "../protocol/outbox.ts";
@@ -23,6 +24,7 @@ interface Held {
 interface Sight {
   readonly visible: boolean;
   readonly usedAt: number;
+  readonly isReleased?: boolean;
 }
 
 export interface Screen {
@@ -30,6 +32,7 @@ export interface Screen {
   /** What a hello says is on the screen. */
   open(): Revised[];
   isVisible(): boolean;
+  visibility(): Visibility;
   readonly isNewNotice: NoticeFilter;
   /** The visible tab that was used last; where none is visible, the one that was last. */
   active(): string | undefined;
@@ -86,6 +89,11 @@ export function createScreen(outbox: Outbox, tell: DeviceEvents["tell"]): Screen
   return {
     tabs,
     isVisible: () => [...tabs.keys()].some(isSeen),
+    visibility() {
+      const last = tabs.get(active() as string);
+      if (last?.visible) return "visible";
+      return last?.isReleased ? "released" : "hidden";
+    },
     isNewNotice: createNoticeFilter(),
     active,
     change,
@@ -145,12 +153,13 @@ export function createScreen(outbox: Outbox, tell: DeviceEvents["tell"]): Screen
         else if (from && (from === to || !isSeen(to as string) || (known.isShown && isSeen(from)))) continue;
         const offer = ahead(known.offer);
         if (!to || !offer) continue;
+        const moved = !!known.tab && known.tab !== to;
         known.tab = to;
         known.isShown &&= from === to;
         known.wasDeferred ||= !!known.request;
         known.request = undefined;
         if (from && from !== to) withdraw(offer, from);
-        tell(to, known.wasDeferred ? { ...offer, deferred: true } : offer);
+        tell(to, { ...offer, ...(known.wasDeferred && { deferred: true }), ...(moved && { moved }) });
       }
     },
   };

@@ -4,7 +4,9 @@
  * | State      | Event                                | Next state | Call           |
  * |------------|--------------------------------------|------------|----------------|
  * | `live`     | `visibilitychange`, `freeze`         | `live`     | `onVisibility` |
- * | `live`     | `focus`, `online`                    | `live`     | `onActivity`   |
+ * | `live`     | `focus`                              | `live`     | `onFocus`      |
+ * | `live`     | `online`                             | `live`     | `onOnline`     |
+ * | `live`     | A key, press, click or wheel         | `live`     | `onInput`      |
  * | `live`     | `pagehide` into the cache            | `cached`   | `onLeave`      |
  * | `live`     | Any other `pagehide`                 | `unloaded` | `onLeave`      |
  * | Not `live` | `pageshow` from the cache            | `live`     | `onRestore`    |
@@ -19,8 +21,9 @@ export type PageState = "live" | "cached" | "unloaded";
 export interface LifeCycleEvents {
   /** The page became visible or hidden, or is about to be frozen. */
   onVisibility(): void;
-  /** The window got the focus, or the network returned. */
-  onActivity(): void;
+  onFocus(): void;
+  onOnline(): void;
+  onInput(): void;
   onLeave(): void;
   onRestore(): void;
 }
@@ -31,6 +34,14 @@ export interface LifeCycle {
   stop(): void;
 }
 
+export const INPUT_EVENTS = ["keydown", "pointerdown", "click", "wheel"];
+
+/** In the capture phase, the app cannot stop the event first. */
+const INPUT_OPTIONS = { capture: true, passive: true };
+
+/** Pages click their own buttons, for example to advance a slideshow. */
+export const isFromUser = ({ type, isTrusted }: Event): boolean => type !== "click" || isTrusted;
+
 const isPersisted = (event: unknown): boolean | undefined => (event as { readonly persisted?: boolean }).persisted;
 
 export function watchLifeCycle({ document, window, appState }: Found, events: LifeCycleEvents): LifeCycle {
@@ -40,7 +51,7 @@ export function watchLifeCycle({ document, window, appState }: Found, events: Li
     if (state === "live") listener(event);
   };
   const onVisibility = whileLive(events.onVisibility);
-  const onActivity = whileLive(events.onActivity);
+  const onInput = whileLive((event) => isFromUser(event as Event) && events.onInput());
   const onPageHide = whileLive((event) => {
     state = isPersisted(event) ? "cached" : "unloaded";
     events.onLeave();
@@ -54,18 +65,21 @@ export function watchLifeCycle({ document, window, appState }: Found, events: Li
   const listeners = [
     [document, "visibilitychange", onVisibility],
     [document, "freeze", onVisibility],
-    [window, "focus", onActivity],
-    [window, "online", onActivity],
+    [window, "focus", whileLive(events.onFocus)],
+    [window, "online", whileLive(events.onOnline)],
     [window, "pagehide", onPageHide],
     [window, "pageshow", onPageShow],
   ] as const;
   for (const [target, name, listener] of listeners) target?.addEventListener(name, listener);
+  const inputSource = window as EventTarget | undefined;
+  for (const name of INPUT_EVENTS) inputSource?.addEventListener(name, onInput, INPUT_OPTIONS);
   const subscription = appState?.addEventListener("change", onVisibility);
   return {
     pageState: () => state,
     isVisible: () => (appState ? appState.currentState === "active" : document?.visibilityState !== "hidden"),
     stop() {
       for (const [target, name, listener] of listeners) target?.removeEventListener(name, listener);
+      for (const name of INPUT_EVENTS) inputSource?.removeEventListener(name, onInput, INPUT_OPTIONS);
       subscription?.remove();
     },
   };

@@ -57,6 +57,12 @@ export interface Presence {
   readonly visible: boolean;
   /** When the person last came to it, or took to its window, ms since the epoch. An earlier version doesn't tell, nor does it know of `waiting`. */
   readonly usedAt?: number;
+  /** When the user last used any tab, as far as this tab knows. Earlier versions send none of the next three fields. */
+  readonly deviceUsedAt?: number;
+  /** The user has just used the tab. */
+  readonly isUse?: boolean;
+  /** The app has hidden or closed the client, so its deliveries may move to another device immediately. */
+  readonly isReleased?: boolean;
   /** The person did nothing: the tab asks whether the device is there, or tells what it shows. */
   readonly isBeat?: boolean;
   /** What it has. */
@@ -114,6 +120,11 @@ export interface Status {
   readonly isResting?: boolean;
   /** The device forwards requests to defer. An earlier version does not, so no grant would arrive. */
   readonly canDefer?: boolean;
+  /** The latest `usedAt` and `deviceUsedAt` of all tabs. Earlier versions send neither. */
+  readonly usedAt?: number;
+  readonly deviceUsedAt?: number;
+  /** The server has asked for the next use. */
+  readonly isUseWanted?: boolean;
 }
 
 /** All tabs, as an address. */

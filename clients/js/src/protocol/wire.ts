@@ -42,6 +42,8 @@ export interface OfferMessage extends Revised {
   readonly resume?: "immediately" | "after_grant";
   /** Set by the device, not by the server: another tab has deferred the delivery. */
   readonly deferred?: boolean;
+  /** Set by the device, not by the server: another tab had the delivery. */
+  readonly moved?: boolean;
 }
 
 /** Defers a held delivery, or asks to resume it. */
@@ -161,6 +163,7 @@ export type ServerMessage =
   | TrackedMessage
   | RequestedMessage
   | { readonly type: "caught_up" }
+  | { readonly type: "report_use" }
   | { readonly type: "window"; readonly window: WindowFields }
   | { readonly type: "pong" }
   | { readonly type: "bye"; readonly code: string; readonly reason: string; readonly reconnect: boolean; readonly after_ms: number };

@@ -61,6 +61,7 @@ export function createTabs(given: Options, environment: Found, { pageState, told
 
   const device = createDevice(options, environment, {
     isCached: () => pageState() === "cached",
+    presence,
     async ownId(id) {
       if (isShared || !sessionStorage) return id;
       // It survives reloads. While the page is there it has the id alone: a copy of the tab gets a copy of what is kept.
@@ -145,6 +146,9 @@ export function createTabs(given: Options, environment: Found, { pageState, told
       device.wake();
     },
     async close() {
+      // Unlike after a page load, the user is not expected back.
+      if (isLed()) group?.ask({ ...presence(), isBeat: true });
+      else device.release(me);
       flush();
       // First: the others go on.
       part();

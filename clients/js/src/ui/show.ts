@@ -1,7 +1,9 @@
 /**
  * Shows what a client is offered: one thing in each slot, on the pages where it belongs. A view that waits for its page does not block its group.
  */
+import type { ViewClient } from "../deliveries/for-views.ts";
 import { accepting } from "../deliveries/view-gate.ts";
+import { INPUT_EVENTS, isFromUser } from "../platform/life-cycle.ts";
 import type { Delivery, Engage, Notice } from "../types.ts";
 import { canDraw, isChecklist, type Payload, placeOf } from "./content/payload.ts";
 import { createSpeech, languages } from "./content/speech.ts";
@@ -159,6 +161,9 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
   const typed = (): void => {
     typedAt = Date.now();
   };
+  const onInput = (event: Event): void => {
+    if (isFromUser(event)) (engage as ViewClient).noteInput?.();
+  };
   const begin = (): void => {
     if (timer) return;
     timer = setInterval(look, LOOK_EVERY_MS);
@@ -167,6 +172,8 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
   };
   const listening = new AbortController();
   const { signal } = listening;
+  // These listeners come first, because input inside the views is stopped next.
+  for (const type of INPUT_EVENTS) addEventListener(type, onInput, { capture: true, passive: true, signal });
   isolateViews(signal);
   watchPageChanges(signal);
   if (navigate) routeLinks(navigate, signal);

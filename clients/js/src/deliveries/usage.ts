@@ -1,0 +1,99 @@
+/**
+ * Tracks when the user last used this window and this device, so that deliveries stay with them (S1).
+ *
+ * Input is frequent, and mostly changes nothing. So a page reports it only if the server has asked for the next use, or
+ * if another window was used last.
+ */
+import type { Found } from "../platform/environment.ts";
+import { readFromTab, writeToTab } from "../platform/tab-storage.ts";
+import type { Presence, Status } from "../protocol/hub.ts";
+import { keyOf, type OfferMessage } from "../protocol/wire.ts";
+
+/** A reload is no use, so the next page continues with these times. */
+const USED_KEY = "engage:used";
+
+/** Times in ms since the epoch (local clock), or 0 for never. */
+type UseTimes = Required<Pick<Presence, "usedAt" | "deviceUsedAt">>;
+
+export interface Usage {
+  times(): UseTimes;
+  /** The client starts. That is a use if the user has opened the page. */
+  start(isVisible: boolean): void;
+  /** The page is about to unload. */
+  save(): void;
+  /** Prefers this window to the device's others, unless one of those has the focus. */
+  preferWindow(): void;
+  /** The user has made the page visible, or has focused it. */
+  arrive(): void;
+  /** The user has acted in the page. Returns whether the device must be told now. */
+  act(): boolean;
+  /** Takes the device's latest status into account. */
+  update(status: Status): void;
+  offered(offer: OfferMessage): void;
+  /** Whether the delivery has moved here while the user was elsewhere. It then moves on to the next window that they use. */
+  isUnattended(key: string): boolean;
+  forget(key: string): void;
+}
+
+function wasReloaded({ window }: Found): boolean {
+  const [navigation] = (window as Partial<Window> | undefined)?.performance?.getEntriesByType?.("navigation") ?? [];
+  return (navigation as PerformanceNavigationTiming | undefined)?.type === "reload";
+}
+
+export function createUsage(environment: Found): Usage {
+  const { now, document } = environment;
+  let usedAt = 0;
+  let deviceUsedAt = 0;
+  /** The latest `usedAt` of any window, including those that have closed. */
+  let anyWindowUsedAt = 0;
+  let isUseWanted = false;
+  const unattended = new Set<string>();
+
+  const useWindow = (): void => {
+    // The clock may have been set back.
+    usedAt = anyWindowUsedAt > usedAt ? Math.max(now(), anyWindowUsedAt + 1) : Math.max(now(), usedAt);
+    unattended.clear();
+  };
+
+  const preferWindow = (): void => {
+    if (document?.hasFocus?.() !== false) useWindow();
+  };
+
+  const arrive = (): void => {
+    deviceUsedAt = now();
+    preferWindow();
+  };
+
+  return {
+    times: () => ({ usedAt, deviceUsedAt }),
+    start(isVisible) {
+      if (wasReloaded(environment)) {
+        const before = readFromTab(environment, USED_KEY) as Partial<UseTimes> | undefined;
+        usedAt = Number(before?.usedAt) || 0;
+        deviceUsedAt = Number(before?.deviceUsedAt) || 0;
+      } else if (isVisible) arrive();
+      else preferWindow();
+    },
+    save: () => writeToTab(environment, USED_KEY, { usedAt, deviceUsedAt }),
+    preferWindow,
+    arrive,
+    act() {
+      const mustReport = isUseWanted || anyWindowUsedAt > usedAt;
+      isUseWanted = false;
+      deviceUsedAt = now();
+      useWindow();
+      return mustReport;
+    },
+    update(status) {
+      isUseWanted = !!status.isUseWanted;
+      anyWindowUsedAt = Math.max(anyWindowUsedAt, status.usedAt ?? 0);
+      deviceUsedAt = Math.max(deviceUsedAt, status.deviceUsedAt ?? 0);
+    },
+    offered(offer) {
+      const hasMoved = offer.offer > 1 || offer.moved;
+      if (hasMoved && anyWindowUsedAt > usedAt) unattended.add(keyOf(offer));
+    },
+    isUnattended: (key) => unattended.has(key),
+    forget: (key) => void unattended.delete(key),
+  };
+}
