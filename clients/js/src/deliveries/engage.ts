@@ -95,9 +95,11 @@ export const connect: Connect = (options) => {
   /** Returns whether a delivery may be shown now. */
   const resume = (offer: OfferMessage, missing?: number): boolean => !(askToResume(offer, missing) && canDefer);
 
-  const noteInput = (): void => {
-    if (!isClosed && isPageVisible() && usage.act()) tabs?.post({ ...presence(), isBeat: true, isUse: true });
+  /** `record` returns whether the device must be told now. */
+  const noteUse = (record: () => boolean): void => {
+    if (!isClosed && isPageVisible() && record()) tabs?.post({ ...presence(), isBeat: true, isUse: true });
   };
+  const noteInput = (): void => noteUse(usage.act);
 
   const focused = (): void => {
     usage.arrive();
@@ -180,7 +182,7 @@ export const connect: Connect = (options) => {
       const shown: Shown = createDelivery(message, {
         say,
         stands,
-        acted: noteInput,
+        acted: () => noteUse(usage.ack),
         defer: (missing) => void (screen.get(key) === shown && setDeferred(shown.offer() || message, true, missing)),
         resume: (missing) => screen.get(key) === shown && resume(shown.offer() || message, missing),
         left(isForNow) {

@@ -27,6 +27,8 @@ export interface Usage {
   arrive(): void;
   /** The user has acted in the page. Returns whether the device must be told now. */
   act(): boolean;
+  /** Like `act`, for an ack. The app may send that from another window, so it counts only for the device. */
+  ack(): boolean;
   /** Takes the device's latest status into account. */
   update(status: Status): void;
   offered(offer: OfferMessage): void;
@@ -55,6 +57,14 @@ export function createUsage(environment: Found): Usage {
     unattended.clear();
   };
 
+  /** Returns whether the server has asked for this use. */
+  const useDevice = (): boolean => {
+    const wasWanted = isUseWanted;
+    isUseWanted = false;
+    deviceUsedAt = now();
+    return wasWanted;
+  };
+
   const preferWindow = (): void => {
     if (document?.hasFocus?.() !== false) useWindow();
   };
@@ -78,12 +88,11 @@ export function createUsage(environment: Found): Usage {
     preferWindow,
     arrive,
     act() {
-      const mustReport = isUseWanted || anyWindowUsedAt > usedAt;
-      isUseWanted = false;
-      deviceUsedAt = now();
+      const wasElsewhere = anyWindowUsedAt > usedAt;
       useWindow();
-      return mustReport;
+      return useDevice() || wasElsewhere;
     },
+    ack: useDevice,
     update(status) {
       isUseWanted = !!status.isUseWanted;
       anyWindowUsedAt = Math.max(anyWindowUsedAt, status.usedAt ?? 0);
