@@ -77,11 +77,20 @@ export function useDelivery(): Delivery | undefined {
   return delivery;
 }
 
-/** Acks a delivery as shown, once, after the component has rendered it. */
+/** Acks a delivery as shown, once, after the component has rendered it and while the page is visible. */
 export function useShown(delivery: Delivery | undefined): void {
+  const engage = useContext(Context);
   useEffect(() => {
-    if (delivery?.state === "offered") void delivery.shown();
-  }, [delivery]);
+    if (delivery?.state !== "offered") return undefined;
+    let isAcked = false;
+    const ackIfVisible = (): void => {
+      if (isAcked || delivery.signal.aborted || engage?.isVisible() === false) return;
+      isAcked = true;
+      void delivery.shown();
+    };
+    ackIfVisible();
+    return isAcked ? undefined : engage?.on("look", ackIfVisible);
+  }, [engage, delivery]);
 }
 
 /** Calls `listener` for each notice. */

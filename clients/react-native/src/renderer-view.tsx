@@ -132,13 +132,13 @@ export function RendererView(props: RendererOptions & { readonly view: OpenView 
       else setBridge({ send: (sent) => webView.current?.injectJavaScript(script(sent)) });
     } else if (message.type === "error") report(failure("renderer", message.message));
     else if (message.type === "size") setSize(message);
-    else if (message.type === "open_url") void openUrl(message.url);
     else {
       if (message.type === "draft") failures.current = 0;
       // A screen reader does not notice a view that leaves the focus where it is.
       if (message.type === "shown" && size?.slot !== "center") AccessibilityInfo.announceForAccessibility(message.title);
       view.apply(message);
       if (message.type === "complete") reportSaved();
+      if (message.type === "open_url") void openUrl(message.url);
     }
   };
 

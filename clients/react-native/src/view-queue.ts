@@ -45,10 +45,14 @@ interface Entry {
   readonly subject: Delivery;
   presence: Presence;
   wasSeen: boolean;
+  wasActedOn: boolean;
   isFinished: boolean;
   /** It was hidden for another view, and returns even if it has settled. */
   isDisplaced: boolean;
 }
+
+/** A message that settles when shown is acked before these. */
+const ACTIONS: readonly ViewEvent["type"][] = ["complete", "dismiss", "open_url", "request"];
 
 let viewCount = 0;
 
@@ -69,7 +73,7 @@ export function createViewQueue(
 
   const entryOf = (subject: Delivery): Entry => {
     const known = entries.find((entry) => entry.subject === subject);
-    return known ?? { id: ++viewCount, subject, presence: "closed", wasSeen: false, isFinished: false, isDisplaced: false };
+    return known ?? { id: ++viewCount, subject, presence: "closed", wasSeen: false, wasActedOn: false, isFinished: false, isDisplaced: false };
   };
 
   const hide = (entry: Entry): void => {
@@ -93,7 +97,7 @@ export function createViewQueue(
     presence !== "closed" || (!isFinished && (isDisplaced || subject.nextStep <= subject.steps));
 
   const measureView = (entry: Entry, { awaitingGrant }: Setbacks): ViewFacts => {
-    const { id, subject, presence, wasSeen, isFinished } = entry;
+    const { id, subject, presence, wasSeen, wasActedOn, isFinished } = entry;
     const hasPlace = belongsOn(subject, screen);
     countDelay(subject, hasPlace, engage.isVisible());
     const facts = describeDelivery(engage, subject);
@@ -104,6 +108,7 @@ export function createViewQueue(
       id,
       presence,
       wasSeen,
+      wasActedOn,
       isFinished,
       isAllowed: presence !== "closed" || !hasPlace || mayOpen(engage, subject, runner.run),
       hasPlace,
@@ -144,6 +149,10 @@ export function createViewQueue(
     };
 
     const applyEvent = (event: ViewEvent): void => {
+      if (ACTIONS.includes(event.type)) {
+        entry.wasActedOn = true;
+        runner.run();
+      }
       switch (event.type) {
         case "shown":
           if (current !== opening) break;

@@ -59,6 +59,8 @@ export interface ViewFacts extends DeliveryFacts {
   /** The user has clicked to open the view, and has not seen it since. */
   readonly isExpected: boolean;
   readonly hasFocus: boolean;
+  /** The user has pressed a control or a link, and that action is about to be applied. */
+  readonly wasActedOn: boolean;
 }
 
 export interface Facts {

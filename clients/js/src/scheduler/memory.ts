@@ -7,6 +7,8 @@ import { belongs, isReady } from "./readiness.ts";
 export interface ViewMemory {
   /** Since when the closed view has lacked its page, its target or the app's permission. */
   readonly notReadySince?: number | undefined;
+  /** Since when the view has been on a visible screen without a break. */
+  readonly visibleSince?: number | undefined;
   readonly finishedAt?: number | undefined;
   readonly isAcked?: boolean | undefined;
 }
@@ -28,6 +30,7 @@ export function observe(view: ViewFacts, before: ViewMemory, facts: Facts): View
   const isWaiting = view.presence === "closed" ? !isReady(view, facts) : !belongs(view, facts);
   return {
     notReadySince: since(isWaiting, before.notReadySince, facts.now),
+    visibleSince: since(view.presence === "visible" && facts.isVisible, before.visibleSince, facts.now),
     finishedAt: since(view.isFinished, before.finishedAt, facts.now),
     isAcked: before.isAcked,
   };

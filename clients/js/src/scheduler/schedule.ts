@@ -7,6 +7,8 @@
  *
  * For example, a survey waits for `/reports`. Its first plan defers it. When the user arrives there, `hasPlace` becomes
  * true and the plan opens it. Once its `presence` is `visible`, the next plan acks it.
+ *
+ * docs/spec/screen.md states the guarantees S2 to S5, which these rules keep.
  */
 import type { Facts, ViewId } from "./facts.ts";
 import { type Memory, observe, type View, type ViewMemory } from "./memory.ts";
@@ -16,6 +18,9 @@ import { findRoom, inTurn, type Turns } from "./turns.ts";
 
 /** A view in progress keeps its group's turn for this long without its page or target, which may still be loading. */
 const DEFER_AFTER_MS = 2000;
+
+/** A message that settles when shown counts as seen after this time on a visible screen. */
+const SEEN_MS = 1000;
 
 /** After this time, a thank-you message has been read, and makes room for a view that waits for its slot. */
 const THANKED_MS = 5000;
@@ -81,11 +86,17 @@ function closeThanks(pass: Pass): void {
   }
 }
 
+function isAckDue(pass: Pass, view: View): boolean {
+  if (!view.settlesWhenShown || view.kind === "tour") return view.presence === "visible";
+  // The ack would settle such a view before it has any answers. It settles when it is answered or closed.
+  if (view.kind === "survey" || view.kind === "checklist") return false;
+  // The ack uses the message up, and the page may be about to unload.
+  return view.wasActedOn || hasLasted(pass, view.visibleSince, SEEN_MS);
+}
+
 function ackSeen(pass: Pass): void {
   for (const view of pass.open) {
-    if (view.isAcked || view.presence !== "visible") continue;
-    // The ack would settle such a view before it has any answers. It settles when it is answered or closed.
-    if (view.settlesWhenShown && (view.kind === "survey" || view.kind === "checklist")) continue;
+    if (view.isAcked || !isAckDue(pass, view)) continue;
     pass.actions.push({ type: "ack", id: view.id });
     pass.memory.set(view.id, { ...pass.memory.get(view.id), isAcked: true });
   }
@@ -102,6 +113,9 @@ function deferUnready(pass: Pass): void {
   }
 }
 
+/** Whether the global cap has counted the view, or counts it when the user answers. */
+const hasCounted = (view: View): boolean => !!view.isAcked || (view.wasSeen && view.kind === "survey");
+
 /** Opens the views that are ready, in turn. A new view that cannot open must not hold the global cap. */
 function openReady(pass: Pass): void {
   const { facts } = pass;
@@ -113,7 +127,7 @@ function openReady(pass: Pass): void {
       const closes = room.closed.map(({ id }) => id);
       pass.actions.push({ type: "open", id: view.id, hides, closes });
       pass.open = [...pass.open.filter(({ id }) => !hides.includes(id) && !closes.includes(id)), view];
-    } else if (view.usesCap && !view.wasSeen) {
+    } else if (view.usesCap && !hasCounted(view)) {
       // On a page, a dialog or typing ends soon, so the view keeps the cap meanwhile.
       const mayWaitLong = !room || !facts.isVisible || facts.layout === "single";
       if (mayWaitLong) pass.actions.push({ type: "defer", id: view.id, reason: "no_turn" });

@@ -30,6 +30,7 @@ export interface Item {
   /** Whether the user's languages have changed since the view was drawn. */
   isOutdated(): boolean;
   wasSeen?: boolean;
+  wasActedOn?: boolean;
   /** Whether the open view hides for the app's dialog. */
   isYielding?: boolean;
   /** The element in which the view belongs: the page, or a dialog of the app. */
@@ -179,6 +180,7 @@ export function createPageScreen(context: PageContext): Screen {
       awaitsGrant: setbacks.awaitingGrant.has(item.id),
       isExpected: attempts.isWaiting(delivery.id),
       hasFocus: panel.isOpen && panel.element.matches(":focus-within"),
+      wasActedOn: !!item.wasActedOn,
     };
   };
 

@@ -131,6 +131,10 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
       ...{ subject: delivery, panel, isPreview: false, drafts, activity, speech, request, openCampaign, look },
       pageToRecord: () => pageOf(options.path?.() ?? location.pathname + location.hash),
       over: () => remove(delivery),
+      beforeAction() {
+        if (item) item.wasActedOn = true;
+        look();
+      },
       announce: () => announce(panel),
       expectReturn: () => opener.expect(delivery.id),
     });

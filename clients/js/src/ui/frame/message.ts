@@ -1,12 +1,12 @@
 /**
  * Banners, toasts and modals: a title, a text, and up to two buttons.
  */
-import { followLink, make, redraw } from "./dom.ts";
+import { followLink, listen, make, redraw } from "./dom.ts";
 import { isModified } from "../host-page/navigation.ts";
 import type { Button, Message } from "../content/payload.ts";
 import { button, cross, headline, logo, onPages, paragraph, picture, type Stage, type View } from "./view.ts";
 
-export function createMessage({ subject, panel, speech: speechOf, over, openCampaign }: Stage): View {
+export function createMessage({ subject, panel, speech: speechOf, over, openCampaign, beforeAction }: Stage): View {
   const payload = (): Message => subject.payload as Message;
   const buttons = () => (Array.isArray(payload().buttons) ? (payload().buttons ?? []).slice(0, 2) : []);
   // What has no other button can always be closed.
@@ -14,9 +14,15 @@ export function createMessage({ subject, panel, speech: speechOf, over, openCamp
 
   const close = (): void => {
     if (!isClosable()) return;
+    beforeAction?.();
     void subject.dismiss();
     over();
   };
+
+  // A link in the text leaves the page without closing the view. A router may get the click before it bubbles.
+  const onLink = (event: Event): void => void ((event.composedPath()[0] as Element).closest("a") && beforeAction?.());
+  panel.element.addEventListener("click", onLink, { capture: true });
+  listen(panel.element, "click", onLink);
 
   return {
     close,
@@ -26,6 +32,7 @@ export function createMessage({ subject, panel, speech: speechOf, over, openCamp
       const speech = speechOf(payload());
       const name = speech.text(title);
       const click = (at: number, { does, request, href }: Button) => (event: Event) => {
+        beforeAction?.();
         void subject[does === "dismiss" ? "dismiss" : "complete"]({ button: at + 1 });
         const opening = typeof request === "string" && openCampaign?.(request);
         // Leaving the page first would lose the request.

@@ -42,6 +42,8 @@ export interface Stage {
   expectReturn?(): void;
   /** Requests a campaign, and tells the user if it does not open. Returns nothing if a native app does that. */
   openCampaign?(id: string): Promise<void> | undefined;
+  /** Called just before the user's action on a message is applied. */
+  beforeAction?(): void;
   /** It is off the screen: nothing more will be drawn. */
   over(): void;
   /** Asks again at once where it belongs. */
