@@ -11,6 +11,7 @@ import org.robolectric.annotation.Implementation
 import org.robolectric.annotation.Implements
 import org.robolectric.annotation.RealObject
 import org.robolectric.shadows.ShadowWebView
+import java.util.concurrent.ConcurrentLinkedQueue
 
 /** Relays a WebView's calls to a Chromium page. */
 @Implements(WebView::class)
@@ -35,7 +36,12 @@ class ChromiumWebView : ShadowWebView() {
         check(settings.javaScriptEnabled && method.isAnnotationPresent(JavascriptInterface::class.java))
         view.isFocusableInTouchMode = true
         open.add(this)
-        if (!isHanging) Harness.pages[id] = { method.invoke(bridge, it) }
+        if (!isHanging) {
+            Harness.pages[id] = { text ->
+                val isHeld = holdsShown && JSONObject(text)["type"] == "shown"
+                if (isHeld) heldShown.add { method.invoke(bridge, text) } else method.invoke(bridge, text)
+            }
+        }
         Harness.call("open", id, url.removePrefix("file:///android_asset/"), "EngageHost")
     }
 
@@ -79,5 +85,14 @@ class ChromiumWebView : ShadowWebView() {
 
         /** While true, a new WebView never reports that it has loaded. */
         var isHanging = false
+
+        /** While true, `shown` waits for [releaseShown], so that a test can act before the library's timers start. */
+        @Volatile var holdsShown = false
+        val heldShown = ConcurrentLinkedQueue<() -> Unit>()
+
+        fun releaseShown() {
+            holdsShown = false
+            generateSequence(heldShown::poll).forEach { it() }
+        }
     }
 }

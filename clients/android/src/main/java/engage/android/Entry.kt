@@ -35,12 +35,16 @@ internal enum class ViewState {
 /** A delivery or notice in the view queue. */
 internal class Entry(val delivery: Delivery) {
     val delay = Delay()
+    val screenTime = ScreenTime()
     var state = ViewState.WAITING
         private set
 
     /** Whether the view has ever been [ViewState.ON_SCREEN]. */
     var wasShown = false
         private set
+
+    /** Whether a view that [settles when shown][settlesWhenSeen] has had its second, or the user's action (S2). */
+    var isSettled = false
 
     val isDone: Boolean get() = state == ViewState.FINISHED || state == ViewState.CLOSED
 
@@ -66,6 +70,7 @@ internal class Entry(val delivery: Delivery) {
     }
 
     fun leaveScreen() {
+        screenTime.interrupt()
         state = when (state) {
             ViewState.LOADING, ViewState.ON_SCREEN -> ViewState.WAITING
             ViewState.FINISHED -> ViewState.CLOSED

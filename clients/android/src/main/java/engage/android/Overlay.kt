@@ -30,7 +30,7 @@ internal class Overlay(val activity: Activity, val view: OpenView, val renderer:
     private var covered: Map<View, Int>? = null
 
     private val slot: String? get() = size?.getString("slot")
-    private val isAtBottom: Boolean get() = slot == "bottom" || slot == "corner"
+    private val isAtBottom: Boolean get() = isAtBottom(slot)
 
     fun attach() {
         // Until its size is known, the WebView must not take the focus from the app.

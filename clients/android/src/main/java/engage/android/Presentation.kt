@@ -2,17 +2,30 @@ package engage.android
 
 import engage.Delivery
 import engage.State
+import engage.Timers
 import engage.data
+import engage.jsonOf
 import engage.pick
 import engage.step
 import org.json.JSONArray
 import org.json.JSONObject
+
+/** The time on screen after which a view counts as seen. */
+private const val SEEN_MS = 1_000L
+
+/** The messages that follow the user's action on a view. */
+private val ACTIONS = setOf("complete", "dismiss", "open_url", "request")
 
 /** One opening of a view. It sends the offer to the renderer, and applies the user's actions to the delivery. */
 internal class Presentation(val entry: Entry, private val views: UserViews) : OpenView {
     val delivery: Delivery = entry.delivery
     private val session = views.session
     private val drafts = views.drafts
+    private val clock = views.worker.clock
+    private var slot: String? = null
+
+    /** Whether the current WebView has drawn the view. Each Activity gets a new WebView. */
+    private var isDrawn = false
 
     override val user: String = views.user
     override val closesKeyboard: Boolean = delivery.isRequested
@@ -24,6 +37,18 @@ internal class Presentation(val entry: Entry, private val views: UserViews) : Op
     fun send(message: JSONObject): Unit = views.display.send(this, message.toString())
 
     fun reportSaved(): Unit = send(delivery.offer.pick("id", "window").put("type", "saved"))
+
+    /** Counts the time on screen, acts on it, and sets the timers for the next actions. */
+    fun advance(scene: Scene, timers: Timers) {
+        val isBehindKeyboard = scene.isKeyboardOpen && isAtBottom(slot)
+        val isVisible = entry.state == ViewState.ON_SCREEN && isDrawn && scene.isResumed && !isBehindKeyboard
+        entry.screenTime.count(isVisible, clock.awakeMs())
+        if (!isVisible || !delivery.settlesWhenSeen || entry.isSettled) return
+        val leftMs = SEEN_MS - entry.screenTime.continuousMs
+        if (leftMs > 0) timers.set("seen", leftMs, views::update) else markSeen(delivery.offer.opt("revision"))
+    }
+
+    override fun detach(): Unit = submit { isDrawn = false }
 
     override fun receive(message: JSONObject): Unit = submit { apply(message) }
 
@@ -40,9 +65,14 @@ internal class Presentation(val entry: Entry, private val views: UserViews) : Op
     }
 
     private fun apply(message: JSONObject) {
+        if (message["type"] in ACTIONS) {
+            session.usage.markUsed()
+            markSeen(message.opt("revision"))
+        }
         when (message["type"]) {
             "ready" -> if (entry.isDone) entry.close() else sendOffer()
-            "shown" -> if (isCurrent && entry.state == ViewState.LOADING) markShown(message)
+            "size" -> slot = message.getString("slot")
+            "shown" -> if (isCurrent) markShown(message)
             "step" -> record("ack", message)
             "draft" -> saveDraft(message.getJSONObject("draft"))
             "complete", "dismiss" -> finish(message)
@@ -58,9 +88,17 @@ internal class Presentation(val entry: Entry, private val views: UserViews) : Op
     }
 
     private fun markShown(message: JSONObject) {
-        if (message.has("step") && delivery in session.deliveries) record("ack", message)
-        if (delivery.isNotice && !delivery.isRequestToast && !entry.wasShown) session.seen(delivery.offer)
+        isDrawn = true
+        if (entry.state != ViewState.LOADING) return
         entry.show()
+        if (message.has("step") && !delivery.settlesWhenSeen && delivery in session.deliveries) record("ack", message)
+    }
+
+    private fun markSeen(revision: Any?) { // S2
+        if (!delivery.settlesWhenSeen || entry.isSettled) return
+        entry.isSettled = true
+        if (delivery in session.deliveries) record("ack", jsonOf("step" to 0, "revision" to revision))
+        if (delivery.isNotice && !delivery.isRequestToast) session.seen(delivery.offer)
     }
 
     private fun saveDraft(draft: JSONObject) {

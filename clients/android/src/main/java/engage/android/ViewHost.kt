@@ -19,6 +19,9 @@ internal interface OpenView {
     /** Applies a message from the renderer. */
     fun receive(message: JSONObject)
 
+    /** Reports that the view's WebView is gone. Another one may follow. */
+    fun detach()
+
     /** Closes the view without an ack, and reports the cause. */
     fun fail(code: String, cause: String)
 }
@@ -128,7 +131,10 @@ internal class ViewHost(
         val overlay = overlay?.takeIf { it.renderer === renderer }
         when (message["type"]) {
             "error" -> main.report("renderer", message.getString("message"))
-            "open_url" -> overlay?.let { openUrl(it.activity, message.getString("url")) }
+            "open_url" -> if (overlay != null) {
+                view.receive(message)
+                openUrl(overlay.activity, message.getString("url"))
+            }
             "ready", "size", "shown" -> if (overlay != null) {
                 overlay.receive(message)
                 overlay.update(options)
@@ -155,6 +161,7 @@ internal class ViewHost(
     private fun removeOverlay() {
         val removed = overlay
         overlay = null
+        removed?.view?.detach()
         removed?.detach()
     }
 

@@ -64,6 +64,7 @@ internal class ViewQueue(
         entries.values.retainAll { it in kept || it.delivery in session.deliveries }
         if (current?.let { mayStay(it.entry) } == false) replaceCurrent(null)
         timers.cancelAll()
+        current?.advance(scene, timers)
         openNext(findReady(now))
         val endsAt = current?.delivery?.endsAt?.takeIf { it in now + 1 until Long.MAX_VALUE } ?: return
         timers.set("end", minOf(endsAt - now, END_CHECK_MAX_MS), ::update)
@@ -125,7 +126,7 @@ internal class ViewQueue(
         val delivery = entry.delivery
         return when {
             entry.isDone || hasEnded(entry, now) -> true
-            !delivery.belongsIn(scene) && (entry.wasShown || !delivery.isNotice) -> true
+            !delivery.belongsIn(scene) && (entry.isSettled || !delivery.isNotice) -> true
             !delivery.isNotice || entry === current?.entry -> false
             else -> now > delivery.arrivedAt + delivery.delayMs + NOTICE_WAIT_MS
         }

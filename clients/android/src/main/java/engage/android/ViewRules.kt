@@ -27,6 +27,9 @@ internal val Delivery.payload: JSONObject get() = offer.optJSONObject("payload")
 internal val Delivery.kind: String get() = payload.optString("kind")
 internal val Delivery.isNotice: Boolean get() = offer["window"] == ""
 
+/** Whether the ack of step 0 uses up the delivery. The renderer asks for no such ack for a survey. */
+internal val Delivery.settlesWhenSeen: Boolean get() = offer.opt("settle_on") == "shown" && kind != "survey"
+
 /** Whether this is the library's own toast about a request that opened nothing. */
 internal val Delivery.isRequestToast: Boolean get() = offer.has("request_result")
 
@@ -57,6 +60,8 @@ internal fun Delivery.belongsIn(scene: Scene): Boolean {
     val isExcepted = payload.optJSONArray("except").itemsOf<String>().any { matchesScreen(it, scene.screen) }
     return isRequested || (isIncluded && !isExcepted)
 }
+
+internal fun isAtBottom(slot: String?): Boolean = slot == "bottom" || slot == "corner"
 
 /** A screen's name counts as a path, and its trailing slash is optional. */
 internal fun matchesScreen(pattern: String, screen: String): Boolean {
