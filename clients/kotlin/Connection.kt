@@ -16,6 +16,7 @@ import java.util.Base64
 import kotlin.random.Random
 
 private const val RESPONSE_MAX_BYTES = 1L shl 20
+private const val PONG_WAIT_MS = 5_000L
 private val TOKEN_ERRORS = setOf("unauthorized", "token_expired")
 
 private val JSONObject.rejectsToken: Boolean get() = !has("ref") && optString("code") in TOKEN_ERRORS
@@ -87,6 +88,17 @@ internal class Connection(private val url: String, private val worker: Worker, p
         if (!isWelcomed) return
         socket?.send(encodeJson(message))
         if ("overdue" !in timers) timers.set("overdue", 4_000) { if (session.awaitsResponse) probe() } // C22
+    }
+
+    /** Asks for a pong with `ref` after a sleep. A connection that is not open yet starts again instead (S3). */
+    fun verify(ref: Int) {
+        if (state == State.OPEN) {
+            socket?.send(encodeJson(jsonOf("type" to "ping", "ref" to ref)))
+            // Unlike a probe, this timer outlasts other data, which may be from before the sleep.
+            timers.set("verify", PONG_WAIT_MS, ::connect)
+        } else if (socket != null || "retry" in timers) {
+            connect()
+        }
     }
 
     /** Sends messages without a socket (C25). They stay stored, so a failure only delays them. */
@@ -164,7 +176,10 @@ internal class Connection(private val url: String, private val worker: Worker, p
 
     private inner class SocketListener : WebSocketListener() {
         private fun ifCurrent(source: WebSocket, action: () -> Unit) {
-            worker.submit { if (source === socket) action() }
+            worker.submit {
+                session.confirmation.checkClock()
+                if (source === socket) action()
+            }
         }
 
         override fun onOpen(webSocket: WebSocket, response: Response): Unit =
@@ -206,7 +221,7 @@ internal class Connection(private val url: String, private val worker: Worker, p
 
     private fun probe() {
         socket?.send("""{"type":"ping"}""")
-        if ("pong" !in timers) timers.set("pong", 5_000, ::retryLater)
+        if ("pong" !in timers) timers.set("pong", PONG_WAIT_MS, ::retryLater)
     }
 
     private fun closed(closeCode: Int) {

@@ -4,10 +4,10 @@ import org.json.JSONObject
 
 private val SETTLED_STATES = setOf("completed", "dismissed", "expired", "withdrawn", "dropped")
 
-/** An offer with all later updates and steps. */
-internal class Delivery(val offer: JSONObject) {
+/** An offer with all later updates and steps. `sentAt` is a time of the client's [Clock]. */
+internal class Delivery(val offer: JSONObject, val sentAt: Long) {
     val key: String = offer.key
-    val arrivedAt: Long = messageClock()
+    val arrivedAtNs: Long = System.nanoTime()
 
     /** The monotonic time of the user's latest request for the delivery. */
     var requestedAtNs: Long? = null
@@ -56,10 +56,10 @@ internal class Deliveries(
         return delivery.key !in deferrals || delivery.offer.opt("resume") != "after_grant"
     }
 
-    fun hold(offer: JSONObject) { // C10, C11
+    fun hold(offer: JSONObject, sentAt: Long) { // C10, C11
         if (offer.key in settled) return
         outbox.ackOf(offer.key)?.let { offer.advance(it.step, it.data) }
-        val delivery = held.getOrPut(offer.key) { Delivery(offer) }
+        val delivery = held.getOrPut(offer.key) { Delivery(offer, sentAt) }
         if (offer.optBoolean("requested")) delivery.markRequested()
         if (delivery.offer === offer) return
         delivery.isWithdrawn = false

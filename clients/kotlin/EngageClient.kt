@@ -74,7 +74,8 @@ class EngageClient(url: String, user: String, context: JSONObject, store: Store,
         }
 
         override fun update() {
-            if (session.state != State.OPEN) return // C12
+            session.confirmation.checkClock()
+            if (!session.isUpToDate) return // C12, S3
             val order = compareByDescending(Delivery::requestedAtNs).thenByDescending(Delivery::priority)
             for (delivery in session.deliveries.unfinished().filter { it.key !in onScreen }.sortedWith(order)) {
                 if (onScreen.isNotEmpty() && !isExtended) return
@@ -95,8 +96,8 @@ class EngageClient(url: String, user: String, context: JSONObject, store: Store,
             onScreen.remove(key)?.let(app::hide)
         }
 
-        override fun notice(notice: JSONObject) {
-            (app as? ExtendedApp)?.notice(notice)
+        override fun notice(notice: JSONObject, sentAt: Long) {
+            if (worker.clock.now() - sentAt <= NOTICE_WAIT_MS) (app as? ExtendedApp)?.notice(notice)
         }
 
         override fun userLeft(): Unit = onScreen.keys.toList().forEach(::hide)

@@ -8,6 +8,9 @@ import java.util.UUID
 
 private const val NOTICE_REPEAT_MS = 60_000
 
+/** The longest time between the sending of a notice and its view, apart from its `delay` (S3). */
+internal const val NOTICE_WAIT_MS = 60_000
+
 /** One user's side of the protocol. Call it only on the worker's thread. */
 internal class Session(
     url: String,
@@ -33,7 +36,10 @@ internal class Session(
 
         fun hide(key: String)
 
-        fun notice(notice: JSONObject)
+        fun notice(notice: JSONObject, sentAt: Long)
+
+        /** The device has slept. A call of [update] follows. */
+        fun slept() {}
 
         /** `isConfirmed` is false if a withdrawal reported the final state. */
         fun settled(key: String, isConfirmed: Boolean) {}
@@ -47,6 +53,8 @@ internal class Session(
     private val outbox = Outbox(store, user, worker.report)
     private val events = Events(store, user, connection, outbox::nextRef, worker.report)
     private val deferrals = Deferrals(connection, outbox)
+    private val serverClock = ServerClock(worker.clock)
+    val confirmation = Confirmation(worker, connection, outbox::nextRef, ::handleSleep)
     val usage = Usage(worker.clock, connection)
     val requests = Requests(worker, connection, outbox)
     val deliveries = Deliveries(outbox, deferrals, listener)
@@ -59,16 +67,21 @@ internal class Session(
     @Volatile var linkSchemes = JSONArray()
         private set
     val state: State get() = connection.state
+
+    /** Whether the server would have withdrawn a delivery that is no longer due (C12, S3). */
+    val isUpToDate: Boolean get() = state == State.OPEN && !confirmation.isPending
     val awaitsResponse: Boolean get() = outbox.entries.isNotEmpty() || events.awaitsResponse || requests.awaitsResponse
 
     fun foreground() { // C24, C26
         if (isInBackground) usage.markUsed()
         isInBackground = false
+        if (state != State.CLOSED) confirmation.startWatching()
         connection.reconnect()
     }
 
     fun background() { // C25
         isInBackground = true
+        confirmation.stopWatching()
         connection.disconnect(State.OFFLINE)
         post()
     }
@@ -134,12 +147,14 @@ internal class Session(
     fun receive(message: JSONObject) {
         when (message["type"]) {
             "welcome" -> welcome(message)
-            "offer" -> deliveries.hold(message)
+            "offer" -> deliveries.hold(message, serverClock.sentAt(message))
             "update", "progress" -> deliveries.change(message)
             "withdraw" -> deliveries.withdraw(message)
             "report_use" -> usage.isReportDue = true
             "grant" -> deferrals.grant(message)
-            "notice" -> if (isNew(message)) listener.notice(message)
+            "notice" -> if (isNew(message)) listener.notice(message, serverClock.sentAt(message))
+            // The clocks must be compared again, because the sleep may have been a change of the wall clock.
+            "pong" -> if (confirmation.receivePong(message)) serverClock.sync(message)
             "tracked" -> events.respond(message)
             "confirm" -> applyResponse(message)
             "error" -> if (!events.respond(message) && !requests.respond(message)) applyResponse(message)
@@ -157,13 +172,22 @@ internal class Session(
     }
 
     fun stateChanged(state: State) {
-        if (state == State.CLOSED) requests.close()
+        if (state == State.OPEN) confirmation.confirm()
+        if (state == State.CLOSED) {
+            confirmation.stopWatching()
+            requests.close()
+        }
         listener.stateChanged(state)
     }
 
     fun clearUser() {
         deliveries.clear()
         listener.userLeft()
+    }
+
+    private fun handleSleep() {
+        listener.slept()
+        worker.submit(listener::update)
     }
 
     private fun createDevice(store: Store): String { // C1
@@ -174,6 +198,7 @@ internal class Session(
     }
 
     private fun welcome(message: JSONObject) { // C9
+        serverClock.sync(message)
         usage.isReportDue = false
         linkSchemes = message.optJSONArray("link_schemes") ?: JSONArray()
         val responses = listOf("acks", "dismissals").flatMap { message.optJSONArray(it).itemsOf<JSONObject>() }

@@ -20,6 +20,8 @@ class Desktop(private val user: String) :
 
     @Volatile var state = State.OFFLINE
 
+    @Volatile var isAllowed = true
+
     override fun get(key: String): String? = stored[key]
 
     override fun put(key: String, value: String) {
@@ -28,7 +30,7 @@ class Desktop(private val user: String) :
 
     override fun token(): String = Harness.call("token", user, user) as String
 
-    override fun canShow(offer: JSONObject): Boolean = true
+    override fun canShow(offer: JSONObject): Boolean = isAllowed
 
     override fun show(offer: JSONObject) {
         views[offer.getString("id")] = offer

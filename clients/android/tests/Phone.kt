@@ -20,6 +20,7 @@ import org.robolectric.android.controller.ActivityController
 import org.robolectric.annotation.Config
 import org.robolectric.shadows.ShadowNetwork
 import java.io.File
+import java.time.Duration
 import java.util.UUID
 import java.util.concurrent.Callable
 
@@ -52,7 +53,6 @@ class DialogActivity : FormActivity() {
 abstract class Phone {
     val user = "user-${UUID.randomUUID()}"
     val application = RuntimeEnvironment.getApplication()!!
-    val startedAt = System.currentTimeMillis()
     val errors = mutableListOf<String>()
     var getToken: (String) -> String? = { Harness.call("token", it, user) as String }
     lateinit var engage: Engage
@@ -68,13 +68,13 @@ abstract class Phone {
         ChromiumWebView.isHanging = false
         ChromiumWebView.releaseShown()
         SystemBars.isKeyboardOpen = false
-        messageClock = { startedAt }
+        messageClock = System::currentTimeMillis
         fault("none")
     }
 
     @After
     fun stop() {
-        engage.close()
+        if (::engage.isInitialized) engage.close()
         settle()
         assertEquals(emptyList<String>(), errors)
         assertNoView()
@@ -92,6 +92,12 @@ abstract class Phone {
     fun <T : FormActivity> open(type: Class<T>) = Robolectric.buildActivity(type).setup().windowFocusChanged(true)!!
 
     fun fault(name: String) = Harness.call("fault", name)
+
+    /** Advances the wall clock without any event. Timers and `nanoTime` stay behind, as they do in a sleep. */
+    fun sleep(duration: Duration) {
+        val earlier = messageClock
+        messageClock = { earlier() + duration.toMillis() }
+    }
 
     fun onNewNetwork() {
         val connectivity = shadowOf(application.getSystemService(ConnectivityManager::class.java))

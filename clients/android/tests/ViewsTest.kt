@@ -3,7 +3,6 @@ package engage.android
 import android.content.Intent
 import android.os.Looper
 import engage.RequestResult
-import engage.messageClock
 import org.junit.Assert.assertEquals
 import org.junit.Assert.assertTrue
 import org.junit.Test
@@ -157,7 +156,7 @@ class ViewsTest : Phone() {
         waitForText("Ask")
         tap("Yes")
         waitForText("Das ist gerade nicht verfügbar.")
-        messageClock = { startedAt + 10_000 }
+        sleep(Duration.ofSeconds(10))
         engage.look()
         waitForNoView()
         putCampaign(

@@ -46,6 +46,9 @@ internal class Entry(val delivery: Delivery) {
     /** Whether a view that [settles when shown][settlesWhenSeen] has had its second, or the user's action (S2). */
     var isSettled = false
 
+    /** Whether this is a survey that has been on screen, and has input, a finished step or stored answers. */
+    val isBegun: Boolean get() = wasShown && delivery.kind == "survey" && (delivery.isStarted || delivery.hasProgress)
+
     val isDone: Boolean get() = state == ViewState.FINISHED || state == ViewState.CLOSED
 
     fun open() {

@@ -47,6 +47,10 @@ internal class UserViews(
         queue.update()
     }
 
+    override fun slept() {
+        queue.current?.entry?.screenTime?.interrupt()
+    }
+
     override fun userLeft() {
         queue.clear()
         drafts.keepOnly(null)
@@ -64,9 +68,10 @@ internal class UserViews(
         if (isConfirmed) queue.current?.takeIf { it.delivery.key == key }?.reportSaved()
     }
 
-    override fun notice(notice: JSONObject) {
+    override fun notice(notice: JSONObject, sentAt: Long) {
         if (session.state == State.CLOSED) return
-        val delivery = Delivery(notice.put("window", "").put("step", 1).put("steps", 1).put("settle_on", "shown"))
+        notice.put("window", "").put("step", 1).put("steps", 1).put("settle_on", "shown")
+        val delivery = Delivery(notice, sentAt)
         if (delivery.isRequestToast) delivery.markRequested()
         // A notice has no acks, so a survey's answers would be lost.
         if (delivery.kind != "survey") queue.addNotice(delivery)
@@ -75,7 +80,8 @@ internal class UserViews(
     private fun showRequestResult(result: RequestResult) {
         if (result == RequestResult.OFFERED) return
         val toast = jsonOf("id" to "request", "payload" to jsonOf("kind" to "toast"), "ends_in_ms" to REQUEST_TOAST_MS)
-        notice(toast.put("request_result", if (result == RequestResult.COMPLETED) "completed" else "unavailable"))
+        toast.put("request_result", if (result == RequestResult.COMPLETED) "completed" else "unavailable")
+        notice(toast, worker.clock.now())
         update()
     }
 }

@@ -2,13 +2,11 @@ package engage.android
 
 import engage.Delivery
 import engage.KEYS_MAX
+import engage.NOTICE_WAIT_MS
 import engage.Session
 import engage.State
 import engage.Timers
 import engage.Worker
-import engage.messageClock
-
-private const val NOTICE_WAIT_MS = 60_000
 
 /** The longest wait before a message's end is compared with the clock again, because timers stop during sleep. */
 private const val END_CHECK_MAX_MS = 30_000L
@@ -59,7 +57,8 @@ internal class ViewQueue(
     /** Applies all rules. Call it after every change. */
     fun update() {
         if (session.state == State.CLOSED) return
-        val now = messageClock()
+        session.confirmation.checkClock()
+        val now = worker.clock.now()
         kept.removeAll { isStale(it, now) }
         entries.values.retainAll { it in kept || it.delivery in session.deliveries }
         if (current?.let { mayStay(it.entry) } == false) replaceCurrent(null)
@@ -73,7 +72,7 @@ internal class ViewQueue(
     /** Returns the entries that wait only for their turn, and defers the others. */
     private fun findReady(now: Long): List<Entry> {
         val others = (kept + session.deliveries.unfinished().map(::entryOf)).filter { it !== current?.entry }
-        val nowMs = System.nanoTime() / 1_000_000
+        val nowMs = worker.clock.awakeMs()
         val delaysMs = others.associateWith {
             it.delay.count(it.delivery.delayMs, it.delivery.belongsIn(scene), scene.isResumed, nowMs)
         }
@@ -116,7 +115,7 @@ internal class ViewQueue(
         when (entry.state) {
             // A view that is still loading gives way to the app.
             ViewState.LOADING -> entry in kept && canOpen(entry) && isAllowed(entry.delivery)
-            ViewState.ON_SCREEN -> entry in kept
+            ViewState.ON_SCREEN -> entry in kept && (!entry.delivery.isUrgent || isDue(entry))
             // A thank-you message outlives its delivery.
             ViewState.FINISHED -> true
             ViewState.WAITING, ViewState.FAILED, ViewState.CLOSED -> false
@@ -128,7 +127,7 @@ internal class ViewQueue(
             entry.isDone || hasEnded(entry, now) -> true
             !delivery.belongsIn(scene) && (entry.isSettled || !delivery.isNotice) -> true
             !delivery.isNotice || entry === current?.entry -> false
-            else -> now > delivery.arrivedAt + delivery.delayMs + NOTICE_WAIT_MS
+            else -> now > delivery.sentAt + delivery.delayMs + NOTICE_WAIT_MS
         }
     }
 
@@ -140,9 +139,13 @@ internal class ViewQueue(
         runCatching { filter?.allows(delivery.offer.getString("id"), delivery.payload) != false }
             .onFailure { worker.report("internal", "the view filter failed: $it") }.getOrDefault(false)
 
-    private fun canOpen(entry: Entry): Boolean {
-        // Without a connection, another device may already have shown a delivery.
-        val isDue = session.state == State.OPEN || entry.delivery.isRequestToast
-        return isDue && scene.isFocused && (!scene.isKeyboardOpen || entry.delivery.isRequested)
+    private fun canOpen(entry: Entry): Boolean =
+        isDue(entry) && scene.isFocused && (!scene.isKeyboardOpen || entry.delivery.isRequested)
+
+    /** Returns whether the client knows enough to show the view, which another device may have finished (S3). */
+    private fun isDue(entry: Entry): Boolean = when {
+        session.isUpToDate || entry.delivery.isRequestToast || entry.isBegun -> true
+        // A view that was on screen may return while the client is merely offline.
+        else -> entry.wasShown && !session.confirmation.isPending
     }
 }

@@ -26,6 +26,7 @@ internal data class Scene(
 internal val Delivery.payload: JSONObject get() = offer.optJSONObject("payload") ?: JSONObject()
 internal val Delivery.kind: String get() = payload.optString("kind")
 internal val Delivery.isNotice: Boolean get() = offer["window"] == ""
+internal val Delivery.isUrgent: Boolean get() = offer.optBoolean("urgent")
 
 /** Whether the ack of step 0 uses up the delivery. The renderer asks for no such ack for a survey. */
 internal val Delivery.settlesWhenSeen: Boolean get() = offer.opt("settle_on") == "shown" && kind != "survey"
@@ -44,11 +45,11 @@ internal val Delivery.delayMs: Long
     }
 
 internal val Delivery.endsAt: Long
-    get() = if (offer.isNull("ends_in_ms")) Long.MAX_VALUE else arrivedAt + offer.getLong("ends_in_ms")
+    get() = if (offer.isNull("ends_in_ms")) Long.MAX_VALUE else sentAt + offer.getLong("ends_in_ms")
 
 /** The latest request comes first, then the latest test, and then the highest priority. */
 internal val VIEW_ORDER: Comparator<Delivery> = compareByDescending(Delivery::requestedAtNs)
-    .thenByDescending { if (it.isAwaited) it.arrivedAt else 0L }
+    .thenByDescending { if (it.isAwaited) it.arrivedAtNs else null }
     .thenByDescending(Delivery::priority)
 
 internal fun Delivery.displaces(other: Delivery): Boolean =
