@@ -537,6 +537,7 @@ describe("what does not belong on this page", () => {
     await world.clock.pass(5_000);
     assert.deepEqual(client.ids, ["tour", "banner"]);
     client.engage.setVisible(true);
+    await world.clock.settle();
     assert.deepEqual(client.ids, ["tour", "banner", "tour"]);
   });
 

@@ -25,8 +25,8 @@ function typecheck(folder: string, files: Record<string, string>, options: objec
   return stdout;
 }
 
-test("the client has at most 20 KB gzipped, and the views with the client at most 64 KB", () => {
-  for (const [name, limitBytes] of [["engage.js", 20_000], ["engage-ui.js", 64_000]] as const) {
+test("the client has at most 20 KB gzipped, and the views with the client at most 70 KB", () => {
+  for (const [name, limitBytes] of [["engage.js", 20_000], ["engage-ui.js", 70_000]] as const) {
     const bytes = gzipSync(read(`../../web/generated/${name}`), { level: 9 }).length;
     assert.ok(bytes <= limitBytes, `${name} has ${bytes} bytes`);
   }

@@ -183,7 +183,7 @@ const withoutOwner = (types: Set<string>): Environment["fetch"] => {
   };
 };
 
-test("that somebody looks again is said until the node has taken it", async () => {
+test("a change of visibility is repeated until the node has taken it", async () => {
   const types = new Set<string>();
   world.server.publish("ann", survey);
   const client = world.connect({ transport: "stream", environment: { fetch: withoutOwner(types) } });
@@ -192,13 +192,11 @@ test("that somebody looks again is said until the node has taken it", async () =
   world.server.refuseNext("unavailable", true);
   const answer = outcome(delivery.step(1));
   await world.clock.settle();
-  client.engage.setVisible(false);
-  await world.until(() => world.server.connections[0]?.visible === false);
   types.add("visible");
-  client.engage.setVisible(true);
+  client.engage.setVisible(false);
   await world.clock.pass(1_000);
-  assert.deepEqual([types.size, world.heard("visible").length], [0, 1], "not at once");
-  await world.until(() => world.server.connections[0]?.visible && answer.isSettled, 5_000);
+  assert.deepEqual([types.size, world.heard("visible").length], [0, 0], "not at once");
+  await world.until(() => world.heard("visible").length === 1 && answer.isSettled, 5_000);
   assert.equal(world.heard("hello").length, 1);
 });
 

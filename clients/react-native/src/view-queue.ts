@@ -12,7 +12,7 @@ import type { Delivery, Notice } from "../../js/src/types.ts";
 import { hasInput } from "../../js/src/ui/drafts/answers.ts";
 import { openEntry, userOf } from "../../js/src/ui/drafts/draft-list.ts";
 import { countDelay } from "../../js/src/ui/queue/delay.ts";
-import { describeDelivery } from "../../js/src/ui/queue/describe.ts";
+import { describeClient, describeDelivery } from "../../js/src/ui/queue/describe.ts";
 import { asDelivery } from "../../js/src/ui/queue/notice.ts";
 import { requestNotice } from "../../js/src/ui/queue/request-notice.ts";
 import { createRunner, type Setbacks } from "../../js/src/ui/queue/runner.ts";
@@ -103,8 +103,6 @@ export function createViewQueue(
     const facts = describeDelivery(engage, subject);
     return {
       ...facts,
-      // A new notice waits for its screen.
-      isSettled: facts.source === "notice" ? wasSeen : facts.isSettled,
       id,
       presence,
       wasSeen,
@@ -122,10 +120,9 @@ export function createViewQueue(
   const measure = (setbacks: Setbacks): Facts => {
     updateEntries();
     return {
+      ...describeClient(engage),
       now: performance.now(),
       layout: "single",
-      isConnected: engage.state.name === "open",
-      isVisible: engage.isVisible(),
       isTyping: Keyboard.isVisible(),
       views: entries.filter(isScheduled).map((entry) => measureView(entry, setbacks)),
     };

@@ -39,7 +39,7 @@ export type Phase = "token" | "opening" | "open" | "waiting" | "paused" | "close
 export interface Machine {
   /** What it is at. It starts `paused`. */
   phase(): Phase;
-  /** It is open, and was heard of since it was asked whether it lives, or shortly before. */
+  /** It is open, and was heard of since it was asked whether it lives, or shortly before. No doubt is open. */
   isSure(): boolean;
   /** The address of the attempt under way, or of the connection. */
   url(): string;
@@ -64,6 +64,10 @@ export interface Machine {
   closed(code: string, reason: string): void;
   /** Now would be a good time: the network came back, or the person did. */
   resume(): void;
+  /** The device may have slept. Only a pong to a new ping, or a new connection, shows that nothing was missed. */
+  doubt(): void;
+  /** Returns whether the pong has ended the doubt. */
+  pong(ref: number | undefined): boolean;
   /** The page goes, perhaps to come back. */
   pause(): void;
   /** Ends the connection, and says nothing of it: it counts as open until `restart`, which asks for a token first. Nothing is timed meanwhile, not even a token's end. */

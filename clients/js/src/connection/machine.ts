@@ -56,6 +56,9 @@ export function createMachine(host: Host, { urls, transports, canRenew, fallback
   let heardAt = 0;
   /** When a ping went out that nothing has followed yet. */
   let probedAt = 0;
+  /** The `ref` of the ping whose pong ends the current doubt, or 0 without a doubt. */
+  let doubtRef = 0;
+  let doubts = 0;
   let beatMs = 0;
   let retryAt = Infinity;
   let welcomed: State;
@@ -82,6 +85,7 @@ export function createMachine(host: Host, { urls, transports, canRenew, fallback
 
   const open = (): void => {
     phase = "opening";
+    doubtRef = 0;
     timer("deadline", (!isProven && !tries && transports[1] && fallbackAfterMs) || DEADLINE_MS);
     current = transport();
     host.open(url(), current);
@@ -155,14 +159,21 @@ export function createMachine(host: Host, { urls, transports, canRenew, fallback
       return;
     }
     // Who is asked again before the answer to the first ping gets no more time for it.
-    if (heardAt >= probedAt) timer("beat", PROBE_MS);
+    if (!probedAt || (heardAt >= probedAt && !doubtRef)) timer("beat", PROBE_MS);
     probedAt = now();
-    host.send({ type: "ping" });
+    host.send({ type: "ping", ...(doubtRef && { ref: doubtRef }) });
+  };
+
+  /** A stream cannot be pinged. */
+  const resolveDoubt = (): void => {
+    if (current === "stream") return connect();
+    probedAt = 0;
+    probe();
   };
 
   const beat = (isLate: boolean): void => {
     const leftMs = heardAt + beatMs * 2 - now();
-    const isAsked = heardAt < probedAt;
+    const isAsked = heardAt < probedAt || !!doubtRef;
     probedAt = 0;
     if (isAsked && !isLate) silence();
     else if (isAsked || leftMs <= 0) probe();
@@ -171,7 +182,7 @@ export function createMachine(host: Host, { urls, transports, canRenew, fallback
 
   return {
     phase: () => phase,
-    isSure: () => phase === "open" && probedAt <= heardAt + FRESH_MS,
+    isSure: () => phase === "open" && !doubtRef && probedAt <= heardAt + FRESH_MS,
     url,
     connect,
     finish,
@@ -214,6 +225,8 @@ export function createMachine(host: Host, { urls, transports, canRenew, fallback
       timer("beat", beatMs * 2);
       plan();
       welcomed = { name: "open", user, device, node, connection, url: url(), transport: current, window: windowOf(window), serverTime, ...(link_schemes && { linkSchemes: link_schemes }) };
+      // The welcome may have waited in the socket during the sleep.
+      if (doubtRef) resolveDoubt();
     },
     caughtUp: () => host.state(welcomed),
     bye(afterMs) {
@@ -240,6 +253,15 @@ export function createMachine(host: Host, { urls, transports, canRenew, fallback
         const at = Math.max(notBefore, attemptAt + SPACING_MS);
         if (at < retryAt) wait(at - now(), ...waitsFor);
       } else if (phase === "open") probe();
+    },
+    doubt() {
+      doubtRef = ++doubts;
+      if (phase === "open") resolveDoubt();
+    },
+    pong(ref) {
+      if (!doubtRef || ref !== doubtRef) return false;
+      doubtRef = 0;
+      return true;
     },
     pause() {
       if (phase === "closed") return;

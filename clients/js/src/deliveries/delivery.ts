@@ -2,6 +2,7 @@
  * One delivery, as an app holds it. It says what the person does with it, and changes as the server says.
  */
 import { createEmitter } from "../platform/emitter.ts";
+import type { ViewDelivery } from "./for-views.ts";
 import { failure, quiet } from "../platform/error.ts";
 import type { Word } from "../protocol/outbox.ts";
 import type { Confirmed, Delivery, DeliveryEvents, WithdrawReason } from "../types.ts";
@@ -44,7 +45,7 @@ export interface Shown {
   markRequested(): void;
 }
 
-type Changing = { -readonly [Name in keyof Delivery]: Delivery[Name] };
+type Changing = { -readonly [Name in keyof ViewDelivery]: ViewDelivery[Name] };
 
 export function createDelivery(message: OfferMessage, shower: Shower): Shown {
   const { id, window, step, steps, settle_on } = message;
@@ -60,6 +61,8 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
   const take = (next: OfferMessage): void => {
     Object.assign(delivery, offeredOf((message = next)));
   };
+
+  const hasInput = (): boolean => isStarted || message.step > 1 || message.data !== null;
 
   /** Over a stream, answers and news come on two ways, and the older may be the later. */
   const reach = (step: number): void => void (delivery.confirmed = Math.max(step, delivery.confirmed));
@@ -110,6 +113,7 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
       shower.acted();
       return say(message.step - 1, data);
     },
+    hasInput,
     markStarted() {
       isStarted = true;
     },
@@ -154,7 +158,7 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
     outlastsQuota() {
       // The device no longer holds it, so a request to resume would get no grant.
       take({ ...message, resume: undefined });
-      return isStarted || message.step > 1 || message.data !== null;
+      return hasInput();
     },
     withdrawn(reason) {
       abort.abort(reason);

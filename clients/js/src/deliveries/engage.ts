@@ -1,12 +1,14 @@
 /** One page's client. It talks to the device, which runs in this tab or in the leader tab. */
 import { createRequests } from "./defer-requests.ts";
 import { createDelivery, type Shown } from "./delivery.ts";
+import { createServerClock } from "../device/server-clock.ts";
 import { createEmitter } from "../platform/emitter.ts";
 import { findEnvironment } from "../platform/environment.ts";
 import { failure } from "../platform/error.ts";
 import type { Presence, QueuedEvent, Status, ToTab, Word } from "../protocol/hub.ts";
 import { type LifeCycle, watchLifeCycle } from "../platform/life-cycle.ts";
-import type { ViewClient } from "./for-views.ts";
+import { NOTICE_WAIT_MS, type ViewClient, type ViewNotice } from "./for-views.ts";
+import { createFreshnessWatch } from "./freshness.ts";
 import { createOfferHandlers } from "./offers.ts";
 import { type Pending, rejectPending, reportSaved, settlePending } from "./pending.ts";
 import { whenReady } from "./ready.ts";
@@ -15,10 +17,11 @@ import { createRequester } from "./requester.ts";
 import { createTabs, type Tabs } from "../tabs/tabs.ts";
 import { createTracker } from "./tracker.ts";
 import type { Confirmed, Connect, Delivery, Events, WithdrawReason } from "../types.ts";
+import { isOutdated, recordProgress } from "./tab-progress.ts";
 import { createUsage } from "./usage.ts";
 import { usesCap, type ViewListener } from "./view-gate.ts";
 import { createAllows, isAllowed } from "./when.ts";
-import { type ConfirmedMessage, keyOf, type OfferMessage } from "../protocol/wire.ts";
+import { type ConfirmedMessage, keyOf, type NoticeMessage, type OfferMessage } from "../protocol/wire.ts";
 import { confirmedOf } from "../protocol/words.ts";
 
 /** How long a view may be away, and come back, before others are let in. */
@@ -27,7 +30,7 @@ const UNHEARD_MS = 1_000;
 /** Starts a client. It connects by itself, and again after every loss, until it is closed. */
 export const connect: Connect = (options) => {
   const environment = findEnvironment(options.environment);
-  const { setTimeout, random } = environment;
+  const { setTimeout, now, random } = environment;
   const { on, has, emit } = createEmitter<Events>();
   /** On the screen, by key. */
   const screen = new Map<string, Shown>();
@@ -43,13 +46,20 @@ export const connect: Connect = (options) => {
   /** The device has no connection that is known to be alive, though it counts as open. */
   let isResting: boolean | undefined;
   const usage = createUsage(environment);
+  const serverClock = createServerClock(environment);
+  const freshness = createFreshnessWatch(environment, () => {
+    tabs?.post(presence());
+    emit("change");
+  });
   /** None before somebody listens: what is made while something is rendered may never be used. */
   let tabs: Tabs | undefined;
   let page: LifeCycle | undefined;
+  let unloadedAt = 0;
   let isClosed = false;
 
   const refresh = (): void => {
     engage.deliveries = [...screen.values()].map((shown) => shown.delivery);
+    watchClock();
     emit("change");
   };
 
@@ -60,13 +70,15 @@ export const connect: Connect = (options) => {
   /** Who doesn't listen shows nothing: others shall. */
   const isVisible = (): boolean => (has("offer") || has("notice")) && isPageVisible();
 
+  const watchClock = (): void => freshness.setWatching(!isClosed && page?.pageState() === "live" && isVisible() && (engage.state.name === "open" || screen.size > 0));
+
   /** How this page is; `whole`: to one that knows nothing of it. */
   const presence = (whole?: boolean): Presence => {
     const open = [...[...screen.values()].map((shown) => shown.offer()), ...queue.values()].filter((offer) => !!offer);
     const words = [...pending].map(([n, [word]]) => [n, word] as const);
     const waiting = [...queue.keys(), ...[...screen.keys()].filter((key) => screen.get(key)?.isWaiting() || usage.isUnattended(key))];
     const unanswered = whole && { open, words, events: tracker.unanswered(), requested: requester.unanswered() };
-    return { type: "here", visible: (isSeen = isVisible()), ...usage.times(), isReleased: visible === false, open: [], words: [], waiting, requests: [...requests.values()], device: engage.device, ...unanswered };
+    return { type: "here", visible: (isSeen = isVisible()), ...usage.times(), isReleased: visible === false, doubt: freshness.doubt(), open: [], words: [], waiting, requests: [...requests.values()], device: engage.device, ...unanswered };
   };
 
   /** Tells the device what is on the screen. Later: it may be in the midst of handing out something. */
@@ -113,7 +125,11 @@ export const connect: Connect = (options) => {
     // Until the device says how it is: after a long sleep nobody knows what another one has shown.
     isResting = true;
     tabs?.flush(); // A hidden page can be frozen or killed without another event.
-    if (hasReturned) usage.arrive();
+    if (hasReturned) {
+      usage.arrive();
+      freshness.return();
+    } else if (!wasPageVisible) freshness.hide();
+    watchClock();
     tabs?.post({ ...presence(), isUse: hasReturned });
     engage.look();
   };
@@ -125,12 +141,20 @@ export const connect: Connect = (options) => {
 
   const left = (): void => {
     if (engage.user) usage.save();
+    freshness.unload();
+    unloadedAt = now();
+    watchClock();
     tabs?.leave();
   };
 
   const restored = (): void => {
     usage.act();
     wasPageVisible = isPageVisible();
+    freshness.return();
+    for (const [key, shown] of screen) {
+      const offer = shown.offer();
+      if (offer && isOutdated(environment, offer, unloadedAt)) withdraw(key, "moved");
+    }
     tabs?.back();
     engage.look();
   };
@@ -180,7 +204,10 @@ export const connect: Connect = (options) => {
   const next = (): Shown | undefined => {
     for (const [key, message] of [...queue].sort(([, one], [, other]) => +!!other.requested - +!!one.requested || other.priority - one.priority)) {
       const shown: Shown = createDelivery(message, {
-        say,
+        say(word, onSaved) {
+          recordProgress(environment, message, word);
+          return say(word, onSaved);
+        },
         stands,
         acted: () => noteUse(usage.ack),
         defer: (missing) => void (screen.get(key) === shown && setDeferred(shown.offer() || message, true, missing)),
@@ -217,7 +244,7 @@ export const connect: Connect = (options) => {
   /** Shows waiting offers, but only once the connection has caught up: another device may have shown them. */
   const show = (): void => {
     if (isAnnouncing) return;
-    while (engage.state.name === "open" && !isResting && canShow()) {
+    while (engage.state.name === "open" && !isResting && queue.size && canShow() && freshness.current() === "confirmed") {
       const shown = next();
       if (!shown) return;
       isAnnouncing = true;
@@ -265,7 +292,8 @@ export const connect: Connect = (options) => {
   const status = (next: Status): void => {
     const before = JSON.stringify(engage.state);
     const { state, user, device, pending } = next;
-    isResting = next.isResting;
+    isResting = !freshness.update(next) || next.isResting;
+    if (next.serverAheadMs !== undefined) serverClock.set(now() + next.serverAheadMs);
     canDefer = next.canDefer;
     usage.update(next);
     Object.assign(engage, { state, user, device, pending });
@@ -273,8 +301,18 @@ export const connect: Connect = (options) => {
     if (before !== JSON.stringify(state)) emit("state", state);
     checkRejection(state);
     checkTokenFormat(state);
+    watchClock();
     emit("change");
     show();
+  };
+
+  const noticed = ({ id, payload, at }: NoticeMessage): void => {
+    // A notice is never older than its connection.
+    const sentAt = Math.max(at, engage.state.name === "open" ? engage.state.serverTime : 0);
+    const arrivedAt = now();
+    const ageMs = (): number => (serverClock.now() ?? sentAt + now() - arrivedAt) - sentAt;
+    const notice: ViewNotice = { id, payload, at, ageMs, seen: () => tabs?.post({ type: "seen", id }) };
+    if (ageMs() < NOTICE_WAIT_MS) emit("notice", notice);
   };
 
   const told = (message: ToTab): void => {
@@ -303,7 +341,7 @@ export const connect: Connect = (options) => {
       case "requested":
         return requester.settle(message);
       case "notice":
-        return emit("notice", { id: message.id, payload: message.payload, at: message.at, seen: () => tabs?.post({ type: "seen", id: message.id }) });
+        return noticed(message);
       case "window":
       case "message":
         return emit(message.type, message.event);
@@ -334,6 +372,7 @@ export const connect: Connect = (options) => {
     },
     allows,
     noteInput,
+    freshness: freshness.current,
     look() {
       released.clear();
       show();

@@ -2,7 +2,10 @@
  * What the built-in views know about the client beyond its public interface. Everything is optional, because an app's
  * tests may pass the views a client of their own.
  */
-import type { Delivery, Engage } from "../types.ts";
+import type { Delivery, Engage, Notice } from "../types.ts";
+
+/** A notice does not open later than this after it was sent, plus its `delay`. */
+export const NOTICE_WAIT_MS = 60_000;
 
 export interface Deadlines {
   /** The time for which the view may still appear for the first time. */
@@ -11,9 +14,21 @@ export interface Deadlines {
 
 export interface ViewDelivery extends Delivery {
   deadlines?(): Deadlines;
+  /** Whether the user has typed, selected or answered anything. */
+  hasInput?(): boolean;
 }
 
+export interface ViewNotice extends Notice {
+  /** The time since the server sent the notice, including sleep. */
+  ageMs?(): number;
+}
+
+/** `returned` and `slept` last until the server has confirmed that the page's deliveries are still due. */
+export type Freshness = "confirmed" | "returned" | "slept";
+
 export interface ViewClient extends Engage {
+  /** Checks the clock, so call it just before a view opens. A change fires `change`. */
+  freshness?(): Freshness;
   /** Reports input that the client cannot notice itself, such as input inside a view. */
   noteInput?(): void;
 }

@@ -17,6 +17,7 @@ import { createResponseDeadline } from "./overdue.ts";
 import { BURST, PACE_MS, PER_MS, RESERVED, RETRY_MS } from "../protocol/pacing.ts";
 import { createRequestQueue } from "./request-queue.ts";
 import { createScreen } from "./screen.ts";
+import { createServerClock } from "./server-clock.ts";
 import { createSession } from "./session.ts";
 import { CLOSE_MS, openStore } from "../storage/storage.ts";
 import type { Options, State } from "../types.ts";
@@ -30,6 +31,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
   let screen = createScreen(outbox, tell);
   let state: State | undefined;
   const attention = createAttention(now);
+  const serverClock = createServerClock(environment);
   /** The node has rejected a message that has no response. It may have been the token or the visibility, so both are sent again. */
   let mustRepeatToken = false;
   let helloRefs: number[] = [];
@@ -63,7 +65,10 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
   });
 
   const status = (tab = ALL): void => {
-    if (state) tell(tab, { type: "status", status: { state, user: session.userId, device: session.deviceId, pending: outbox.size(), isResting: !line.isSure(), canDefer: true, ...attention.status() } });
+    if (!state) return;
+    const doubts = [...screen.tabs.values()].flatMap(({ doubt }) => doubt ?? []);
+    const connection = { state, isResting: !line.isSure(), doubts, serverAheadMs: serverClock.aheadMs() };
+    tell(tab, { type: "status", status: { ...connection, user: session.userId, device: session.deviceId, pending: outbox.size(), canDefer: true, ...attention.status() } });
   };
 
   const save = (): void => {
@@ -198,6 +203,8 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
         attention.requestUse();
         return status();
       case "pong":
+        // The clock may have been set instead. An older pong may have waited in the socket.
+        if (line.pong(message.ref) && message.server_time) serverClock.set(message.server_time);
         return status();
       case "window":
         return tell(ALL, { type: "window", event: windowOf(message.window) });
@@ -231,7 +238,8 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     },
     identify: async (token) => (session.accept(token) ? session.load() : line.finish("other_user", "")),
     hello,
-    welcome({ acks, dismissals = [], features }) {
+    welcome({ acks, dismissals = [], features, server_time }) {
+      serverClock.set(server_time);
       canRequest = features?.includes("request");
       [...acks, ...dismissals].forEach((answer, index) => answered(answer, helloRefs[index]));
     },
@@ -251,10 +259,12 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
         if (line.phase() === "open") line.send([message]);
       } else {
         if (message.type === "here") {
-          const { visible, usedAt = now(), open, waiting = [], words, isBeat, isReleased } = message;
+          const { visible, usedAt = now(), open, waiting = [], words, isBeat, isReleased, doubt } = message;
           session.deviceId ||= message.device;
           const activeBefore = screen.active();
-          screen.tabs.set(from, { visible, usedAt, isReleased });
+          const hasNewDoubt = doubt !== undefined && doubt !== screen.tabs.get(from)?.doubt;
+          screen.tabs.set(from, { visible, usedAt, isReleased, doubt });
+          if (hasNewDoubt) line.doubt();
           attention.record(message);
           // A restored page may show a delivery that has ended since. Only a hello can find that out.
           if (open.filter((offer) => screen.adopt(offer, from)).length && /^open/.test(line.phase())) line.restart();
@@ -263,7 +273,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
           events.enqueue(message.events ?? []);
           requests.enqueue(message.requested ?? []);
           // Somebody is there: a good time to see whether the connection is alive.
-          if (!isBeat) line.resume();
+          if (!isBeat && !(hasNewDoubt && line.phase() === "open")) line.resume();
           // The other tabs must learn that they were not used last.
           status(message.isUse || screen.active() !== activeBefore ? ALL : from);
         } else if (screen.tabs.delete(from)) {

@@ -25,6 +25,7 @@ interface Sight {
   readonly visible: boolean;
   readonly usedAt: number;
   readonly isReleased?: boolean;
+  readonly doubt?: number;
 }
 
 export interface Screen {

@@ -58,7 +58,7 @@ export class FakeNode {
     return ledger;
   }
 
-  private now(): number {
+  now(): number {
     return this.options.now?.() ?? Date.now();
   }
 
@@ -163,7 +163,7 @@ export class FakeNode {
     }
     if (message.type === "track") return this.track(user, message);
     if (message.type === "request") return this.request(message, live);
-    if (message.type === "ping") return this.isSilent ? [] : [{ type: "pong" }];
+    if (message.type === "ping") return this.isSilent ? [] : [{ type: "pong", ref: message.ref as number | undefined, server_time: this.now() }];
     if (message.type === "defer" && live) ledger.defer(live, message as unknown as DeferMessage);
     if (message.type === "token" && live) {
       const renewed = this.userOf(String(message.token));

@@ -85,7 +85,7 @@ export class FakeServer {
   /** Sends a notice (`mode: "fire_and_forget"`). Returns the number of devices that it was sent to. */
   notice(user: string, id: string, payload: unknown = null): number {
     const all = this.node.ledger(user).attached;
-    for (const device of all.values()) device.send({ type: "notice", id, payload, at: this.node.tick() });
+    for (const device of all.values()) device.send({ type: "notice", id, payload, at: this.node.now() });
     return all.size;
   }
 

@@ -6,14 +6,18 @@
 import type { Environment } from "../types.ts";
 
 /** What may be missing, may be missing. */
-export type Found = Partial<Environment> & Pick<Environment, "setTimeout" | "clearTimeout" | "now" | "random">;
+export type Found = Partial<Environment> & Pick<Environment, "setTimeout" | "clearTimeout" | "now" | "random"> & {
+  /** A time in milliseconds that nobody can set. Absent if the app passes its own `now`. */
+  uptime?(): number;
+};
 
 type Globals = Found & { readonly navigator: { readonly locks?: Environment["locks"]; sendBeacon?(url: string, body: string): boolean }; readonly addEventListener?: unknown };
 
 export function findEnvironment(given?: Partial<Environment>): Found {
   const globals = globalThis as unknown as Globals;
   const { WebSocket, fetch, setTimeout, clearTimeout, document, navigator, BroadcastChannel } = globals;
-  const found: { -readonly [Name in keyof Found]: Found[Name] } = { WebSocket, fetch, setTimeout, clearTimeout, now: Date.now, random: Math.random };
+  const found: { -readonly [Name in keyof Found]: Found[Name] } = { WebSocket, fetch, setTimeout, clearTimeout, now: () => Date.now(), random: Math.random };
+  if (!given?.now && globalThis.performance) found.uptime = () => performance.now();
   // Elsewhere there may be things of these names, but they are not a page's.
   if (document) {
     // Content blockers drop beacons and still return true, so the client always uses `fetch`. It adds a beacon only in

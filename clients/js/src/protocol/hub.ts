@@ -57,12 +57,14 @@ export interface Presence {
   readonly visible: boolean;
   /** When the person last came to it, or took to its window, ms since the epoch. An earlier version doesn't tell, nor does it know of `waiting`. */
   readonly usedAt?: number;
-  /** When the user last used any tab, as far as this tab knows. Earlier versions send none of the next three fields. */
+  /** When the user last used any tab, as far as this tab knows. Earlier versions send none of these four fields. */
   readonly deviceUsedAt?: number;
   /** The user has just used the tab. */
   readonly isUse?: boolean;
   /** The app has hidden or closed the client, so its deliveries may move to another device immediately. */
   readonly isReleased?: boolean;
+  /** Changes when the tab returns or wakes. The device then asks the server whether its deliveries are still due. */
+  readonly doubt?: number;
   /** The person did nothing: the tab asks whether the device is there, or tells what it shows. */
   readonly isBeat?: boolean;
   /** What it has. */
@@ -125,6 +127,10 @@ export interface Status {
   readonly deviceUsedAt?: number;
   /** The server has asked for the next use. */
   readonly isUseWanted?: boolean;
+  /** The tabs' latest doubts. `isResting` is true until the server has answered them. */
+  readonly doubts?: readonly number[];
+  /** How far the server's clock is ahead of the local clock. */
+  readonly serverAheadMs?: number;
 }
 
 /** All tabs, as an address. */

@@ -165,7 +165,7 @@ export type ServerMessage =
   | { readonly type: "caught_up" }
   | { readonly type: "report_use" }
   | { readonly type: "window"; readonly window: WindowFields }
-  | { readonly type: "pong" }
+  | { readonly type: "pong"; readonly ref?: number; readonly server_time?: number }
   | { readonly type: "bye"; readonly code: string; readonly reason: string; readonly reconnect: boolean; readonly after_ms: number };
 
 /** A message to the server. */

@@ -33,6 +33,8 @@ export interface DeliveryFacts {
   readonly isSettled: boolean;
   /** The delivery had progress when it was offered. */
   readonly isResumed: boolean;
+  /** The view is a survey or tour in which the user has typed, selected or finished something. */
+  readonly isBegun: boolean;
   /** The rest of the payload's `delay`. */
   readonly delayLeftMs: number;
   /** The time until the campaign's `ends_at`. */
@@ -63,14 +65,21 @@ export interface ViewFacts extends DeliveryFacts {
   readonly wasActedOn: boolean;
 }
 
-export interface Facts {
+/** The facts that follow from the client, on every platform. */
+export interface ClientFacts {
+  /** The client is connected and has caught up with the server. */
+  readonly isConnected: boolean;
+  /** After a return to the foreground or a sleep, the server must confirm that the views are still due. */
+  readonly freshness: "confirmed" | "returned" | "slept";
+  readonly isSignedOut: boolean;
+  readonly isVisible: boolean;
+}
+
+export interface Facts extends ClientFacts {
   /** Any clock that never goes back, in milliseconds. */
   readonly now: number;
   /** A page has one view in each slot. A phone shows a single view. */
   readonly layout: "slots" | "single";
-  /** The client is connected and has caught up with the server. */
-  readonly isConnected: boolean;
-  readonly isVisible: boolean;
   /** The user is typing in the app, or a phone's keyboard is open. */
   readonly isTyping: boolean;
   /** In the order of their offers. */

@@ -17,9 +17,12 @@ export const isRequested = (view: ViewFacts): boolean => view.requestRank !== un
 /** Whether somebody is waiting for the view: the user who requested it, or the colleague who sent it as a test. */
 export const isAwaited = (view: ViewFacts): boolean => isRequested(view) || view.isTest;
 
-/** Whether the view may still be due. Without a connection, another device may have shown it meanwhile. */
+/** Whether the view may still be due. The user may have finished it on another device, or it may have expired. */
 function isCurrent(view: ViewFacts, facts: Facts): boolean {
-  return facts.isConnected || view.wasSeen || view.source === "request_result";
+  if (view.source === "request_result" || view.isFinished) return true;
+  if (view.wasSeen && view.isBegun) return true;
+  if (facts.freshness !== "confirmed") return false;
+  return facts.isConnected || view.wasSeen;
 }
 
 /** Whether the view would take the screen from under the user's hands. */

@@ -58,10 +58,14 @@ function close(pass: Pass, view: View): void {
 
 /** Whether the view can never be shown again. */
 function isOver(pass: Pass, view: View): boolean {
-  const isNeverSeen = !view.wasSeen && isUp(pass, view.opensWithinMs);
+  if (view.source === "notice" && pass.facts.isSignedOut) return true;
+  // A notice that has left the screen before its ack counts as new.
+  const isNew = view.source === "notice" ? !view.isAcked && view.presence !== "visible" : !view.wasSeen;
+  if (isNew && isUp(pass, view.opensWithinMs)) return true;
   // A settled message does not follow the user, but a tour continues on other pages.
-  const isDone = view.isFinished || (view.isSettled && view.kind !== "tour");
-  return isNeverSeen || (isDone && !belongs(view, pass.facts));
+  const isSettled = view.source === "notice" ? !!view.isAcked : view.isSettled;
+  const isDone = view.isFinished || (isSettled && view.kind !== "tour");
+  return isDone && !belongs(view, pass.facts);
 }
 
 /** Closes or hides the views that may not stay. */

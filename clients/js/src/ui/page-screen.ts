@@ -16,7 +16,7 @@ import { containerFor, mustYield, topOverlay } from "./host-page/overlays.ts";
 import { isBarred, openModal } from "./host-page/target.ts";
 import type { Attempts } from "./queue/attempts.ts";
 import { countDelay } from "./queue/delay.ts";
-import { describeDelivery } from "./queue/describe.ts";
+import { describeClient, describeDelivery } from "./queue/describe.ts";
 import type { Opener } from "./queue/opener.ts";
 import type { Screen, Setbacks } from "./queue/runner.ts";
 import { isStopOn } from "./tours/tour-pages.ts";
@@ -188,10 +188,9 @@ export function createPageScreen(context: PageContext): Screen {
     overlays = findOverlaysLazily();
     const path = context.path();
     return {
+      ...describeClient(engage),
       now: performance.now(),
       layout: "slots",
-      isConnected: engage.state.name === "open",
-      isVisible: engage.isVisible(),
       isTyping: context.isTyping(),
       views: [...context.items.values()].map((item) => measureView(item, path, setbacks)),
     };

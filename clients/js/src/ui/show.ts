@@ -19,6 +19,7 @@ import { watchPageChanges } from "./host-page/page-changes.ts";
 import { isPicker, loadPicker } from "./load-picker.ts";
 import { createPageScreen, type Item } from "./page-screen.ts";
 import { createAttempts } from "./queue/attempts.ts";
+import { isBegun } from "./queue/describe.ts";
 import { asDelivery } from "./queue/notice.ts";
 import { createOpener } from "./queue/opener.ts";
 import { isRequestNotice, requestNotice, type RequestOutcome } from "./queue/request-notice.ts";
@@ -95,7 +96,11 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
   const returned = ({ persisted }: PageTransitionEvent): void => {
     if (!persisted) return;
     [...items.values()].filter(isOver).forEach(end);
-    for (const { view } of items.values()) view.reload?.();
+    for (const { view, panel, delivery } of items.values()) {
+      view.reload?.();
+      // It opens again once the server has confirmed that it is still due.
+      if (panel.isOpen && !isBegun(delivery)) panel.close();
+    }
   };
 
   const take = (delivery: Delivery): void => {
@@ -162,6 +167,15 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
     take(requestNotice(outcome, languages(lang)));
   };
 
+  let lastFreshness: unknown;
+  /** Other changes of the client can wait for the next look. A sleep and its confirmation take effect immediately. */
+  const lookIfFresher = (): void => {
+    const freshness = (engage as ViewClient).freshness?.();
+    if (freshness === lastFreshness) return;
+    lastFreshness = freshness;
+    look();
+  };
+
   const typed = (): void => {
     typedAt = Date.now();
   };
@@ -189,7 +203,7 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
   const runner = createRunner(createPageScreen({ engage, items, attempts, opener, path, isTyping, announce, end, look }));
   engage.deliveries.forEach(take);
   const onOffer = accepting((payload) => canDraw(payload) || !!options.other, take);
-  const stops = [engage.on("offer", onOffer), engage.on("notice", takeNotice), engage.on("change", refresh), ...pruneDrafts(engage)];
+  const stops = [engage.on("offer", onOffer), engage.on("notice", takeNotice), engage.on("change", refresh), engage.on("change", lookIfFresher), ...pruneDrafts(engage)];
   // Frameworks that take over a page that came from the server trip over elements that they don't know.
   const waiting = setTimeout(begin, LOADED_AFTER_MS);
   if (document.readyState === "complete") begin();

@@ -55,7 +55,7 @@ const UNKNOWN_USER = ` ${Math.random()}`;
 export const userOf = ({ user }: Engage): string => user ?? UNKNOWN_USER;
 
 /** Whether the user has signed out or was erased. An expired token or a client that the app has closed proves neither. */
-const hasLeft = (state: State): boolean =>
+export const hasLeft = (state: State): boolean =>
   state.name === "closed" ? /^(unauthorized|forbidden|other_user)$/.test(state.code) : state.name === "waiting" && /signed out|forgotten/.test(state.reason);
 
 /** Removes drafts once their delivery has settled or their user has left. Returns the functions that stop this. */

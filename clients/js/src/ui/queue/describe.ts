@@ -1,11 +1,12 @@
 /**
- * Turns a delivery into the scheduler's facts, for the web and React Native.
+ * Turns the client and its deliveries into the scheduler's facts, for the web and React Native.
  */
-import type { ViewDelivery } from "../../deliveries/for-views.ts";
+import type { ViewClient, ViewDelivery } from "../../deliveries/for-views.ts";
 import { usesCap } from "../../deliveries/view-gate.ts";
-import type { DeliveryFacts, Kind, Source } from "../../scheduler/facts.ts";
+import type { ClientFacts, DeliveryFacts, Kind, Source } from "../../scheduler/facts.ts";
 import type { Delivery, Engage } from "../../types.ts";
 import { isChecklist, type Payload, placeOf } from "../content/payload.ts";
+import { hasLeft } from "../drafts/draft-list.ts";
 import { delayLeftMs } from "./delay.ts";
 import { isRequestNotice } from "./request-notice.ts";
 
@@ -20,6 +21,23 @@ function requestRankOf({ deliveries }: Engage, delivery: Delivery): number | und
   return isRequestNotice(delivery) ? deliveries.length : deliveries.indexOf(delivery);
 }
 
+export function isBegun(delivery: ViewDelivery): boolean {
+  const { kind } = delivery.payload as Payload;
+  // A tour with `record_stops` has data from its first showing on.
+  if (kind === "tour") return delivery.nextStep > 1;
+  return kind === "survey" && (delivery.hasInput?.() ?? delivery.nextStep > 1);
+}
+
+/** Call this first, because it checks the clock. */
+export function describeClient(engage: ViewClient): ClientFacts {
+  return {
+    freshness: engage.freshness?.() ?? "confirmed",
+    isConnected: engage.state.name === "open",
+    isSignedOut: engage.state.name === "closed" || hasLeft(engage.state),
+    isVisible: engage.isVisible(),
+  };
+}
+
 /** The views must be able to draw the delivery's payload. */
 export function describeDelivery(engage: Engage, delivery: ViewDelivery): DeliveryFacts {
   const payload = delivery.payload as Payload;
@@ -32,8 +50,10 @@ export function describeDelivery(engage: Engage, delivery: ViewDelivery): Delive
     isTest: !!delivery.test,
     usesCap: usesCap(delivery),
     settlesWhenShown: delivery.settleOn === "shown",
-    isSettled: delivery.state === "completed",
+    // A notice has the state `completed` from the start.
+    isSettled: delivery.state === "completed" && sourceOf(delivery) !== "notice",
     isResumed: delivery.resumed,
+    isBegun: isBegun(delivery),
     delayLeftMs: delayLeftMs(delivery),
     endsInMs: (delivery.endsAt ?? Infinity) - Date.now(),
     opensWithinMs: Infinity,

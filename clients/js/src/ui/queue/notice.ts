@@ -1,17 +1,15 @@
 /**
  * Presents a notice as a delivery, for the views and for the app's `when`.
  */
-import type { ViewDelivery } from "../../deliveries/for-views.ts";
-import type { Confirmed, Notice } from "../../types.ts";
+import { NOTICE_WAIT_MS, type ViewDelivery, type ViewNotice } from "../../deliveries/for-views.ts";
+import type { Confirmed } from "../../types.ts";
 import type { Payload } from "../content/payload.ts";
 import { delayMs } from "./delay.ts";
 
-/** A notice is discarded if it cannot be shown within this time, plus its `delay`. */
-const NOTICE_WAIT_MS = 60_000;
-
 /** Only `shown` reaches the server, and nothing is confirmed. `close` is called when the user or the view ends it. */
-export function asDelivery({ id, payload, seen }: Notice, close: () => void): ViewDelivery {
-  const opensUntil = Date.now() + NOTICE_WAIT_MS + delayMs(payload as Payload);
+export function asDelivery({ id, payload, seen, ageMs }: ViewNotice, close: () => void): ViewDelivery {
+  const createdAt = Date.now();
+  const waitMs = NOTICE_WAIT_MS + delayMs(payload as Payload);
   const ignore = (): void => {};
   const unconfirmed = (action: () => void) => (): Promise<never> => {
     action();
@@ -35,6 +33,6 @@ export function asDelivery({ id, payload, seen }: Notice, close: () => void): Vi
     defer: ignore,
     resume: () => true,
     setVisible: ignore,
-    deadlines: () => ({ opensWithinMs: opensUntil - Date.now() }),
+    deadlines: () => ({ opensWithinMs: waitMs - (ageMs?.() ?? Date.now() - createdAt) }),
   };
 }
