@@ -226,6 +226,8 @@ export interface Delivery<Payload = unknown, Data = unknown> {
   readonly test?: boolean;
   /** True if the user has requested the delivery. Show it now, ahead of others and on any page. `when` does not apply. */
   readonly requested?: boolean;
+  /** True if the delivery has priority 100, and a `window` or `ttl` of at most five minutes. Show it ahead of others. */
+  readonly urgent?: boolean;
   /**
    * True if the global cap applied to the offer. Until it is shown, it delays the user's other capped campaigns, so call
    * {@link Delivery.defer} if you cannot show it now.

@@ -86,8 +86,9 @@ export function RendererView(props: RendererOptions & { readonly view: OpenView 
   useEffect(() => {
     if (!bridge) return undefined;
     const { subject } = view;
-    const { id, window, payload, revision, nextStep: step, steps, settleOn: settle_on, data } = subject;
-    bridge.send({ type: "offer", id, window, payload, revision, step, steps, settle_on, data, draft: view.draft(), reports_saved: true });
+    const { id, window, payload, revision, nextStep: step, steps, settleOn: settle_on, data, urgent } = subject;
+    bridge.send({ type: "offer", id, window, payload, revision, step, steps, settle_on, data, draft: view.draft(), reports_saved: true, urgent, locked: urgent });
+    view.onUnlock(() => bridge.send({ type: "unlock", id, window }));
     const stops = [
       subject.on("update", () => bridge.send({ type: "update", id, window, payload: subject.payload, revision: subject.revision })),
       subject.on("progress", () => bridge.send({ type: "progress", id, window, step: subject.nextStep - 1, data: subject.data })),
@@ -144,7 +145,7 @@ export function RendererView(props: RendererOptions & { readonly view: OpenView 
 
   const isAtBottom = slot === "bottom" || slot === "corner";
   // Above the keyboard, the view would cover the app's field. It cannot stay below it, because Android may shrink the window.
-  const isHidden = isAtBottom && keyboardOwner === "app";
+  const isHidden = isAtBottom && keyboardOwner === "app" && !view.subject.urgent;
   // Except for a modal, the WebView is only as large as the view, so that touches beside it reach the app.
   const frame = !size || slot === "center" ? styles.fill : [styles.fitted, slot === "corner" && styles.corner, { height: size.height, marginBottom: offset }];
   return (

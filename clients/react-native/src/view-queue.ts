@@ -9,6 +9,7 @@ import { keyOf } from "../../js/src/protocol/wire.ts";
 import type { Facts, Presence, ViewFacts, ViewId } from "../../js/src/scheduler/facts.ts";
 import type { Action } from "../../js/src/scheduler/plan.ts";
 import type { Delivery, Notice } from "../../js/src/types.ts";
+import { type Payload, slotOf } from "../../js/src/ui/content/payload.ts";
 import { hasInput } from "../../js/src/ui/drafts/answers.ts";
 import { openEntry, userOf } from "../../js/src/ui/drafts/draft-list.ts";
 import { countDelay } from "../../js/src/ui/queue/delay.ts";
@@ -30,6 +31,8 @@ export interface OpenView {
   /** Whether the user has completed or dismissed the view. A thank-you message may still be on screen. */
   isFinished(): boolean;
   apply(event: ViewEvent): void;
+  /** Sets the function that unlocks the controls of an urgent view. */
+  onUnlock(listener: () => void): void;
   /** Closes the view without an ack. It is tried again on the next screen, or when the app returns. */
   abandon(): void;
 }
@@ -51,6 +54,12 @@ interface Entry {
   isDisplaced: boolean;
 }
 
+/** One appearance of a view, from its opening until it is hidden or closed. */
+interface Opening {
+  readonly entry: Entry;
+  unlock?(): void;
+}
+
 /** A message that settles when shown is acked before these. */
 const ACTIONS: readonly ViewEvent["type"][] = ["complete", "dismiss", "open_url", "request"];
 
@@ -65,7 +74,9 @@ export function createViewQueue(
 ): ViewQueue {
   let screen: string | undefined;
   let entries: Entry[] = [];
-  let current: { readonly entry: Entry } | undefined;
+  let current: Opening | undefined;
+  let lastKeyAt = -Infinity;
+  let lastTapAt = -Infinity;
   const notices = new Set<Delivery>();
   let isStopped = false;
 
@@ -114,6 +125,7 @@ export function createViewQueue(
       awaitsGrant: awaitingGrant.has(id),
       isExpected: false,
       hasFocus: false,
+      hasPointer: false,
     };
   };
 
@@ -124,17 +136,31 @@ export function createViewQueue(
       now: performance.now(),
       layout: "single",
       isTyping: Keyboard.isVisible(),
+      lastKeyAt,
+      lastTapAt,
       views: entries.filter(isScheduled).map((entry) => measureView(entry, setbacks)),
     };
   };
 
+  const markVisible = (entry: Entry): void => {
+    // A replaced WebView has drawn the view again, so its times and its lock start again.
+    if (entry.presence === "visible") {
+      entry.presence = "covered";
+      runner.run();
+    }
+    if (entry.presence === "closed") return;
+    entry.presence = "visible";
+    entry.wasSeen = true;
+    runner.run();
+  };
+
   const open = (entry: Entry): void => {
     const { subject } = entry;
-    const opening = { entry };
+    const opening: Opening = { entry };
     current = opening;
     entry.presence = "covered";
-    // The keyboard would hide the view that the user has asked for.
-    if (Keyboard.isVisible()) Keyboard.dismiss();
+    // The keyboard would hide a requested view or a modal. Other urgent views appear above it.
+    if (Keyboard.isVisible() && (subject.requested || slotOf(subject.payload as Payload) === "center")) Keyboard.dismiss();
     const draft = openEntry(drafts.update, userOf(engage), keyOf(subject));
 
     const end = (method: "close" | "release"): void => {
@@ -152,10 +178,12 @@ export function createViewQueue(
       }
       switch (event.type) {
         case "shown":
-          if (current !== opening) break;
-          entry.presence = "visible";
-          entry.wasSeen = true;
-          runner.run();
+          if (current === opening) markVisible(entry);
+          break;
+        case "input":
+          if (event.kind === "key") lastKeyAt = performance.now();
+          else lastTapAt = performance.now();
+          engage.noteInput?.();
           break;
         case "step":
           void subject.step(event.step, event.data);
@@ -192,6 +220,9 @@ export function createViewQueue(
       isFinished: () => entry.isFinished,
       abandon: () => end(entry.isFinished ? "close" : "release"),
       apply: applyEvent,
+      onUnlock(listener) {
+        opening.unlock = listener;
+      },
     });
   };
 
@@ -215,6 +246,9 @@ export function createViewQueue(
         break;
       case "ack":
         void subject.shown();
+        break;
+      case "unlock":
+        current?.unlock?.();
         break;
       case "defer":
         // `look` offers a released delivery again.

@@ -111,7 +111,11 @@ export const connect: Connect = (options) => {
   const noteUse = (record: () => boolean): void => {
     if (!isClosed && isPageVisible() && record()) tabs?.post({ ...presence(), isBeat: true, isUse: true });
   };
-  const noteInput = (): void => noteUse(usage.act);
+  const noteInput = (): void => {
+    // The first input after a sleep can come before the timer.
+    freshness.current();
+    noteUse(usage.act);
+  };
 
   const focused = (): void => {
     usage.arrive();

@@ -30,6 +30,8 @@ export interface OfferMessage extends Revised {
   readonly variant?: string;
   readonly test?: boolean;
   readonly requested?: boolean;
+  /** The priority is 100, and the `window` or `ttl` is at most five minutes. */
+  readonly urgent?: boolean;
   /** The global cap applies, and counts the offer unless it is deferred. */
   readonly capped?: boolean;
   readonly round?: string;

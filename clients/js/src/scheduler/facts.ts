@@ -23,6 +23,8 @@ export interface DeliveryFacts {
   readonly kind: Kind;
   readonly slot: Slot;
   readonly priority: number;
+  /** The delivery has priority 100, and a `window` or `ttl` of at most five minutes. */
+  readonly isUrgent: boolean;
   /** Set if the user has requested the view. A later request has a higher rank. */
   readonly requestRank: number | undefined;
   /** A colleague has sent the delivery as a test, and is waiting for it. */
@@ -61,6 +63,7 @@ export interface ViewFacts extends DeliveryFacts {
   /** The user has clicked to open the view, and has not seen it since. */
   readonly isExpected: boolean;
   readonly hasFocus: boolean;
+  readonly hasPointer: boolean;
   /** The user has pressed a control or a link, and that action is about to be applied. */
   readonly wasActedOn: boolean;
 }
@@ -82,6 +85,9 @@ export interface Facts extends ClientFacts {
   readonly layout: "slots" | "single";
   /** The user is typing in the app, or a phone's keyboard is open. */
   readonly isTyping: boolean;
+  /** The times of the latest key and tap, in the app or in a view, or negative infinity. */
+  readonly lastKeyAt: number;
+  readonly lastTapAt: number;
   /** In the order of their offers. */
   readonly views: readonly ViewFacts[];
 }

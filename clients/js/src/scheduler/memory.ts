@@ -2,7 +2,10 @@
  * What the scheduler remembers between calls: since when a fact has been true, and what it has already done.
  */
 import type { Facts, ViewFacts, ViewId } from "./facts.ts";
-import { belongs, isReady } from "./readiness.ts";
+import { belongs, isReady, isRequested } from "./readiness.ts";
+
+/** After this time on the screen, the user has read a message. */
+export const READ_MS = 5000;
 
 export interface ViewMemory {
   /** Since when the closed view has lacked its page, its target or the app's permission. */
@@ -10,7 +13,12 @@ export interface ViewMemory {
   /** Since when the view has been on a visible screen without a break. */
   readonly visibleSince?: number | undefined;
   readonly finishedAt?: number | undefined;
+  readonly firstVisibleAt?: number | undefined;
+  /** The view has been visible for {@link READ_MS} without a break. */
+  readonly wasRead?: boolean | undefined;
+  readonly requestedAt?: number | undefined;
   readonly isAcked?: boolean | undefined;
+  readonly isUnlocked?: boolean | undefined;
 }
 
 /** Has an entry only for the views of the latest call. */
@@ -21,6 +29,9 @@ export const NO_MEMORY: Memory = new Map();
 /** A view's facts, together with the scheduler's memory of it. */
 export interface View extends ViewFacts, ViewMemory {}
 
+/** Whether the delivery has settled, or will once its ack arrives. */
+export const isUsedUp = (view: View): boolean => view.isSettled || (view.settlesWhenShown && !!view.isAcked);
+
 /** Returns the time since which a condition has been true without a break. */
 const since = (isTrue: boolean, before: number | undefined, now: number): number | undefined =>
   isTrue ? (before ?? now) : undefined;
@@ -28,10 +39,15 @@ const since = (isTrue: boolean, before: number | undefined, now: number): number
 /** Brings the memory of a view up to date. */
 export function observe(view: ViewFacts, before: ViewMemory, facts: Facts): ViewMemory {
   const isWaiting = view.presence === "closed" ? !isReady(view, facts) : !belongs(view, facts);
+  const visibleSince = since(view.presence === "visible" && facts.isVisible, before.visibleSince, facts.now);
   return {
     notReadySince: since(isWaiting, before.notReadySince, facts.now),
-    visibleSince: since(view.presence === "visible" && facts.isVisible, before.visibleSince, facts.now),
+    visibleSince,
     finishedAt: since(view.isFinished, before.finishedAt, facts.now),
+    firstVisibleAt: before.firstVisibleAt ?? visibleSince,
+    wasRead: before.wasRead || (visibleSince !== undefined && facts.now - visibleSince >= READ_MS),
+    requestedAt: view.isExpected ? facts.now : since(isRequested(view), before.requestedAt, facts.now),
     isAcked: before.isAcked,
+    isUnlocked: before.isUnlocked && view.presence === "visible",
   };
 }

@@ -25,6 +25,8 @@ export type Action =
   | { readonly type: "close"; readonly id: ViewId }
   /** Reports that the user has seen the view. */
   | { readonly type: "ack"; readonly id: ViewId }
+  /** Enables the controls of an urgent view. Such a view is locked each time it opens. */
+  | { readonly type: "unlock"; readonly id: ViewId }
   /** Frees the delivery's group and the global cap. */
   | { readonly type: "defer"; readonly id: ViewId; readonly reason: DeferReason };
 

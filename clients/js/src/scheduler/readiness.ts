@@ -27,7 +27,7 @@ function isCurrent(view: ViewFacts, facts: Facts): boolean {
 
 /** Whether the view would take the screen from under the user's hands. */
 function interrupts(view: ViewFacts, facts: Facts, open: readonly ViewFacts[]): boolean {
-  if (isRequested(view)) return false;
+  if (isRequested(view) || view.isUrgent) return false;
   if (facts.layout === "single") return facts.isTyping;
   if (view.slot !== "center") return false;
   if (facts.isTyping && !view.wasSeen) return true;

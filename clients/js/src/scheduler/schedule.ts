@@ -11,7 +11,8 @@
  * docs/spec/screen.md states the guarantees S2 to S5, which these rules keep.
  */
 import type { Facts, ViewId } from "./facts.ts";
-import { type Memory, observe, type View, type ViewMemory } from "./memory.ts";
+import { unlockTime } from "./lock.ts";
+import { type Memory, observe, READ_MS, type View, type ViewMemory } from "./memory.ts";
 import type { Action, Plan } from "./plan.ts";
 import { belongs, isGoodMoment, isReady } from "./readiness.ts";
 import { findRoom, inTurn, type Turns } from "./turns.ts";
@@ -22,9 +23,6 @@ const DEFER_AFTER_MS = 2000;
 /** A message that settles when shown counts as seen after this time on a visible screen. */
 const SEEN_MS = 1000;
 
-/** After this time, a thank-you message has been read, and makes room for a view that waits for its slot. */
-const THANKED_MS = 5000;
-
 /** One call of the scheduler: the plan so far, and the screen as it will be once that is applied. */
 interface Pass extends Turns {
   open: View[];
@@ -34,9 +32,13 @@ interface Pass extends Turns {
   askAgainInMs: number;
 }
 
+function askAgainIn(pass: Pass, leftMs: number): void {
+  if (leftMs > 0) pass.askAgainInMs = Math.min(pass.askAgainInMs, leftMs);
+}
+
 /** Returns whether a time is up. Otherwise, makes sure that the scheduler is called when it is. */
 function isUp(pass: Pass, leftMs: number): boolean {
-  if (leftMs > 0) pass.askAgainInMs = Math.min(pass.askAgainInMs, leftMs);
+  askAgainIn(pass, leftMs);
   return leftMs <= 0;
 }
 
@@ -68,16 +70,22 @@ function isOver(pass: Pass, view: View): boolean {
   return isDone && !belongs(view, pass.facts);
 }
 
+/** Whether an open view must leave the screen for now. */
+function mustHide(view: View, facts: Facts): boolean {
+  if (!belongs(view, facts)) return true;
+  const isLoading = view.presence === "covered" && !view.wasSeen;
+  if (isLoading) return !isGoodMoment(view, facts, []);
+  // An urgent view has probably expired during the sleep, and must not take an answer.
+  return view.isUrgent && facts.freshness === "slept" && !view.isBegun && !view.isFinished;
+}
+
 /** Closes or hides the views that may not stay. */
 function clearScreen(pass: Pass): void {
   for (const view of pass.order) {
-    isUp(pass, view.endsInMs);
-    if (isOver(pass, view)) {
-      close(pass, view);
-    } else if (view.presence !== "closed") {
-      const isLoading = view.presence === "covered" && !view.wasSeen;
-      if (!belongs(view, pass.facts) || (isLoading && !isGoodMoment(view, pass.facts, []))) hide(pass, view);
-    }
+    askAgainIn(pass, view.endsInMs);
+    if (isOver(pass, view)) close(pass, view);
+    else if (view.presence !== "closed" && mustHide(view, pass.facts)) hide(pass, view);
+    else if (view.visibleSince !== undefined) askAgainIn(pass, view.visibleSince + READ_MS - pass.facts.now);
   }
 }
 
@@ -86,7 +94,7 @@ function closeThanks(pass: Pass): void {
   if (pass.facts.layout === "single") return;
   for (const view of [...pass.open, ...pass.waiting]) {
     const isSlotNeeded = pass.waiting.some((other) => other.slot === view.slot && isReady(other, pass.facts));
-    if (isSlotNeeded && hasLasted(pass, view.finishedAt, THANKED_MS)) close(pass, view);
+    if (isSlotNeeded && hasLasted(pass, view.finishedAt, READ_MS)) close(pass, view);
   }
 }
 
@@ -106,11 +114,20 @@ function ackSeen(pass: Pass): void {
   }
 }
 
+function unlockAfterPause(pass: Pass): void {
+  for (const view of pass.open) {
+    if (!view.isUrgent || view.isUnlocked || view.visibleSince === undefined) continue;
+    if (!isUp(pass, unlockTime(view.visibleSince, pass.facts) - pass.facts.now)) continue;
+    pass.actions.push({ type: "unlock", id: view.id });
+    pass.memory.set(view.id, { ...pass.memory.get(view.id), isUnlocked: true });
+  }
+}
+
 /** Frees the groups of the views that wait for their page, their target, their delay or the app. */
 function deferUnready(pass: Pass): void {
   for (const view of pass.waiting) {
     if (isReady(view, pass.facts)) continue;
-    if (pass.facts.isVisible) isUp(pass, view.delayLeftMs);
+    if (pass.facts.isVisible) askAgainIn(pass, view.delayLeftMs);
     const keepsTurn = (view.wasSeen || view.isResumed) && pass.facts.layout === "slots";
     if (keepsTurn && !hasLasted(pass, view.notReadySince, DEFER_AFTER_MS)) continue;
     pass.actions.push({ type: "defer", id: view.id, reason: view.isAllowed ? "no_place" : "held_back" });
@@ -155,6 +172,7 @@ export function schedule(facts: Facts, before: Memory): Plan {
   clearScreen(pass);
   closeThanks(pass);
   ackSeen(pass);
+  unlockAfterPause(pass);
   deferUnready(pass);
   openReady(pass);
   return { actions: pass.actions, memory, askAgainInMs: pass.askAgainInMs };

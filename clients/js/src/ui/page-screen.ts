@@ -12,7 +12,7 @@ import { heading } from "./frame/dom.ts";
 import type { Panel } from "./frame/panel.ts";
 import type { View } from "./frame/view.ts";
 import { findBackdrop } from "./host-page/backdrop.ts";
-import { containerFor, mustYield, topOverlay } from "./host-page/overlays.ts";
+import { containerFor, freePointer, mustYield, overlayForUrgent, topOverlay } from "./host-page/overlays.ts";
 import { isBarred, openModal } from "./host-page/target.ts";
 import type { Attempts } from "./queue/attempts.ts";
 import { countDelay } from "./queue/delay.ts";
@@ -39,7 +39,7 @@ export interface Item {
   missingStep?: number | undefined;
   /** The app's dialog, menu or other overlay from which the user has requested the view. */
   overlay?: Element | undefined;
-  /** The backdrop that was there when the user requested the tour. A guess must not keep the tour from opening. */
+  /** The backdrop that a requested or urgent tour ignores, because a guess must not keep such a tour from opening. */
   backdrop?: Element | undefined;
 }
 
@@ -50,7 +50,7 @@ export interface PageContext {
   readonly attempts: Attempts;
   readonly opener: Opener;
   path(): string;
-  isTyping(): boolean;
+  input(): Pick<Facts, "isTyping" | "lastKeyAt" | "lastTapAt">;
   announce(panel: Panel): void;
   /** Removes a view permanently. */
   end(item: Item): void;
@@ -82,6 +82,9 @@ const payloadOf = ({ delivery }: Item): Payload => delivery.payload as Payload;
 
 const isTour = (item: Item): boolean => payloadOf(item).kind === "tour";
 
+/** Whether the view opens over whatever the app shows. A tour needs the page below. */
+const opensOverApp = (item: Item): boolean => !!item.delivery.urgent && !isTour(item);
+
 const isExcluded = (item: Item, path: string): boolean =>
   !item.delivery.requested && exceptions(payloadOf(item).except).some((pattern) => belongs(pattern, path));
 
@@ -102,21 +105,27 @@ export function createPageScreen(context: PageContext): Screen {
   const noteOverlay = (item: Item): void => {
     const isOpening = item.delivery.requested && (!item.wasSeen || attempts.isWaiting(item.delivery.id));
     if (isOpening && !isTour(item)) item.overlay = overlays.top();
-    else if (isOpening) item.backdrop = findBackdrop();
+    else if (isOpening || (item.delivery.urgent && item.spot)) item.backdrop = findBackdrop();
     else if (item.backdrop && item.backdrop !== findBackdrop()) item.backdrop = undefined;
   };
 
   const findSpot = (item: Item, path: string): Element | undefined => {
     if (isExcluded(item, path)) return undefined;
+    if (opensOverApp(item)) {
+      const spot = item.view.spot(path);
+      return spot && (overlayForUrgent(overlays.top()) ?? spot);
+    }
     return item.overlay && item.overlay === overlays.top() ? item.overlay : item.view.spot(path);
   };
 
   const mustHide = (item: Item, spot: Element): boolean => {
+    if (opensOverApp(item)) return false;
     const target = item.view.about?.();
     return spot !== item.overlay && mustYield(containerFor(spot, target), target, overlays.modal(), item.backdrop);
   };
 
   const isBlocked = (item: Item, spot: Element): boolean => {
+    if (opensOverApp(item)) return false;
     const modal = overlays.modal();
     if (modal && modal !== spot) return true;
     return mustHide(item, spot) || (spot !== item.overlay && isBarred(item.view.about?.()));
@@ -130,7 +139,9 @@ export function createPageScreen(context: PageContext): Screen {
     // The browser stacks modal dialogs itself, and a hidden one would still block the page.
     item.isYielding = (isTour(item) || !isCentered) && mustHide(item, spot);
     panel.setHidden(item.isYielding);
+    panel.lock.refresh();
     view.stand?.();
+    if (opensOverApp(item) && !item.wasSeen) freePointer(panel.isOperable());
     if (!item.wasSeen && !(engage.isVisible() && panel.isOperable())) {
       // A tour draws its card later. Other views are removed before the browser paints them, and try again.
       if (!isTour(item)) panel.close();
@@ -180,6 +191,7 @@ export function createPageScreen(context: PageContext): Screen {
       awaitsGrant: setbacks.awaitingGrant.has(item.id),
       isExpected: attempts.isWaiting(delivery.id),
       hasFocus: panel.isOpen && panel.element.matches(":focus-within"),
+      hasPointer: panel.isOpen && panel.element.matches(":hover"),
       wasActedOn: !!item.wasActedOn,
     };
   };
@@ -191,7 +203,7 @@ export function createPageScreen(context: PageContext): Screen {
       ...describeClient(engage),
       now: performance.now(),
       layout: "slots",
-      isTyping: context.isTyping(),
+      ...context.input(),
       views: [...context.items.values()].map((item) => measureView(item, path, setbacks)),
     };
   };
@@ -200,6 +212,10 @@ export function createPageScreen(context: PageContext): Screen {
     for (const id of hides) apply({ type: "hide", id });
     for (const id of closes) apply({ type: "close", id });
     if (item.isOutdated()) item.view.draw();
+    if (item.delivery.urgent) {
+      item.panel.markUrgent();
+      item.panel.lock.set(true);
+    }
     if (item.spot) place(item, item.spot);
   };
 
@@ -219,6 +235,9 @@ export function createPageScreen(context: PageContext): Screen {
         break;
       case "ack":
         if (!item.view.acknowledge?.()) void item.delivery.shown();
+        break;
+      case "unlock":
+        item.panel.lock.set(false);
         break;
       case "defer":
         item.delivery.defer({ missing: item.missingStep });

@@ -63,6 +63,8 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
   let timer: ReturnType<typeof setInterval> | undefined;
   /** When somebody has typed in a field of the page: what is typed in the views is not heard here. */
   let typedAt = 0;
+  let lastKeyAt = -Infinity;
+  let lastTapAt = -Infinity;
   let itemCount = 0;
 
   const refresh = (): void => items.forEach(({ view, wasSeen }) => view.refresh?.(!!wasSeen));
@@ -180,6 +182,8 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
     typedAt = Date.now();
   };
   const onInput = (event: Event): void => {
+    if (event.type === "keydown") lastKeyAt = performance.now();
+    if (event.type === "pointerdown") lastTapAt = performance.now();
     if (isFromUser(event)) (engage as ViewClient).noteInput?.();
   };
   const begin = (): void => {
@@ -199,8 +203,8 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
   const attempts = createAttempts(() => !signal.aborted && engage.isVisible());
   const opener = createOpener(engage, attempts, reportRequest, signal);
   const { request, openCampaign } = opener;
-  const isTyping = (): boolean => Date.now() - typedAt < PAUSED_MS;
-  const runner = createRunner(createPageScreen({ engage, items, attempts, opener, path, isTyping, announce, end, look }));
+  const input = () => ({ isTyping: Date.now() - typedAt < PAUSED_MS, lastKeyAt, lastTapAt });
+  const runner = createRunner(createPageScreen({ engage, items, attempts, opener, path, input, announce, end, look }));
   engage.deliveries.forEach(take);
   const onOffer = accepting((payload) => canDraw(payload) || !!options.other, take);
   const stops = [engage.on("offer", onOffer), engage.on("notice", takeNotice), engage.on("change", refresh), engage.on("change", lookIfFresher), ...pruneDrafts(engage)];

@@ -34,10 +34,12 @@ export interface Configure {
 }
 
 /** The server's offer, and the last draft if the view was open before. */
-export interface Offer extends Pick<OfferMessage, "type" | "step" | "steps" | "settle_on" | "data" | "payload" | "ends_in_ms">, Revised {
+export interface Offer extends Pick<OfferMessage, "type" | "step" | "steps" | "settle_on" | "data" | "payload" | "ends_in_ms" | "urgent">, Revised {
   readonly draft?: Draft | undefined;
   /** Whether the host sends `saved` after `complete`. The survey then waits for it before it thanks the user. */
   readonly reports_saved?: boolean | undefined;
+  /** Disables the view's controls until the host sends `unlock`. The host sets it for an urgent view. */
+  readonly locked?: boolean | undefined;
   /** Replaces the payload with a toast that tells the user why a requested campaign does not open. */
   readonly request_result?: "completed" | "unavailable" | undefined;
 }
@@ -48,7 +50,7 @@ export type HostMessage =
   | UpdateMessage
   | ProgressMessage
   | (Key & Pick<WithdrawMessage, "type" | "may_finish">)
-  | (Key & { readonly type: "saved" })
+  | (Key & { readonly type: "saved" | "unlock" })
   | { readonly type: "back" };
 
 /** A message about the open view. The renderer adds the delivery's key and the revision on screen. */
@@ -57,6 +59,7 @@ export type ViewEvent =
   | { readonly type: "shown"; readonly step?: 0 | undefined; readonly title: string }
   | { readonly type: "step" | "complete" | "dismiss"; readonly step: number; readonly data?: unknown }
   | { readonly type: "draft"; readonly draft: Draft }
+  | { readonly type: "input"; readonly kind: "key" | "tap" }
   | { readonly type: "open_url"; readonly url: string }
   | { readonly type: "request"; readonly campaign: string }
   | { readonly type: "closed" };

@@ -95,6 +95,9 @@ function handle(message: HostMessage): void {
     case "saved":
       view?.saved();
       break;
+    case "unlock":
+      view?.unlock();
+      break;
     case "withdraw":
       if (view && !view.isFinished() && !(message.may_finish && view.isStarted())) view.remove(true);
       break;
@@ -122,6 +125,9 @@ function receive(input: HostMessage | string): void {
 
 addEventListener("error", ({ message }) => post({ type: "error", code: "internal", message }));
 adaptStyles();
+// These listeners come first, because input inside the views is stopped next.
+addEventListener("keydown", () => current?.noteInput("key"), { capture: true });
+addEventListener("pointerdown", () => current?.noteInput("tap"), { capture: true });
 isolateViews(new AbortController().signal);
 globals.engageRenderer = { receive };
 post({ type: "ready", version: BRIDGE_VERSION });

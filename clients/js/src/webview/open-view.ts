@@ -28,6 +28,9 @@ export interface OpenView {
   progress(message: ProgressMessage): void;
   /** The host has stored the completion, or the server has confirmed it. */
   saved(): void;
+  unlock(): void;
+  /** Reports a key or a tap while the view is locked, so that the host can wait for a pause. */
+  noteInput(kind: "key" | "tap"): void;
   redraw(): void;
   /** Sends `size` if it has changed. */
   measure(): void;
@@ -167,6 +170,8 @@ export function openView(
     send({ type: "open_url", url });
   });
   view.draw();
+  if (offer.urgent) panel.markUrgent();
+  panel.lock.set(!!offer.locked);
   panel.open(document.body);
   mutations.observe(element, { subtree: true, childList: true, attributeFilter: ["hidden"] });
   for (const target of [window, visualViewport]) target?.addEventListener("resize", refresh, { signal });
@@ -174,7 +179,7 @@ export function openView(
   refresh();
 
   return {
-    offer: () => ({ ...offer, ends_in_ms: endsAt - Date.now() }),
+    offer: () => ({ ...offer, ends_in_ms: endsAt - Date.now(), locked: panel.lock.isLocked() }),
     draft,
     isStarted: () => isStarted,
     isFinished: () => !!view.isDone,
@@ -194,9 +199,18 @@ export function openView(
       isSaved = true;
       onSaved?.();
     },
-    redraw: () => view.draw(),
+    unlock: () => panel.lock.set(false),
+    noteInput(kind) {
+      if (panel.lock.isLocked()) send({ type: "input", kind });
+    },
+    redraw() {
+      view.draw();
+      panel.lock.refresh();
+    },
     measure,
-    dismiss: () => view.close(),
+    dismiss() {
+      if (!panel.lock.isLocked()) view.close();
+    },
     remove,
   };
 }

@@ -2,6 +2,7 @@
  * The element in which a view stands: out of reach of the page's styles, above all that the page shows, and in its slot.
  */
 import { heading, listen, make, STEP_EVENT } from "./dom.ts";
+import { createLock, type Lock } from "./lock.ts";
 import { isOpenPopover } from "../host-page/overlays.ts";
 import type { Slot, Theme } from "../content/payload.ts";
 import { createPush, type Push } from "../host-page/push.ts";
@@ -14,6 +15,9 @@ export interface Panel {
   /** The views draw into it. */
   readonly element: HTMLElement;
   readonly isOpen: boolean;
+  readonly lock: Lock;
+  /** Makes a modal an `alertdialog`. */
+  markUrgent(): void;
   /** Puts it on the screen, or back on it, in `parent`; does nothing where it stands there. */
   open(parent: Element): void;
   close(): void;
@@ -49,6 +53,7 @@ export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Sp
   const isModal = slot === "center" && !isInline;
   const names = slot === "tour" ? { class: "layer", role: "dialog" } : { class: `panel ${slot}`, part: `panel ${slot}` };
   const element: HTMLElement = make(isModal ? "dialog" : "section", { ...names, lang, dir, "aria-labelledby": "title", popover: !isModal && !isInline && "manual" });
+  const lock = createLock(element);
   const sight = window.visualViewport;
   let isOpen = false;
   /** Where the focus was before it came in here. */
@@ -74,13 +79,14 @@ export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Sp
   listen<KeyboardEvent>(element, "keydown", (event) => {
     if (event.key !== "Escape" || event.isComposing || isInline) return;
     event.preventDefault();
+    if (lock.isLocked()) return;
     // The view has just taken the focus, so the key was meant for the app.
     if (!guard?.isArriving() || root.activeElement !== heading(element)) escaped();
   });
   // The gesture of a phone that closes things. A browser may close it whatever is said here: then it comes back, if it is to stay.
   element.addEventListener("cancel", (event) => {
     event.preventDefault();
-    if (!isComposing()) escaped();
+    if (!isComposing() && !lock.isLocked()) escaped();
   });
   element.addEventListener("close", () => isOpen && host.isConnected && (element as HTMLDialogElement).showModal());
 
@@ -93,6 +99,8 @@ export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Sp
 
   return {
     element,
+    lock,
+    markUrgent: () => void (isModal && element.setAttribute("role", "alertdialog")),
     get isOpen() {
       return isOpen;
     },
@@ -127,7 +135,10 @@ export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Sp
       const middle = (from: number, to: number, most: number): number => (Math.max(from, 0) + Math.min(to, most)) / 2;
       return surface().contains(root.elementFromPoint(middle(left, right, innerWidth), middle(top, bottom, innerHeight)));
     },
-    guard: () => isOpen && guard?.arrive(),
+    guard() {
+      lock.refresh();
+      if (isOpen) guard?.arrive();
+    },
     close() {
       isOpen = false;
       guard?.leave();

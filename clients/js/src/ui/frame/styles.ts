@@ -44,6 +44,7 @@ dialog::backdrop { background: rgb(14 17 30 / .5); }
 
 /* Guards against slips. A blocked click lands on the panel and has no effect. */
 .arriving :is(.button, .close, .item, label, a) { pointer-events: none; }
+.locked :is(.button, .close, .item, .field, label, a) { pointer-events: none; opacity: .45; }
 .shielded::after { content: ""; position: fixed; z-index: 2147483001; left: var(--click-x); top: var(--click-y); width: 48px; height: 48px; margin: -24px; pointer-events: auto; }
 .yielding, .yielding *, .aside, .aside *, :host([inert]) section { visibility: hidden !important; }
 @media print { :host(:not([inline])) { display: none !important; } }

@@ -50,6 +50,18 @@ const barringPopup = (): Element | undefined =>
     .filter((popup) => isRendered(popup) && !isBarred(popup))
     .pop();
 
+/** Returns the overlay that an urgent view must be inside to be operable. Over a mere backdrop it is operable anyway. */
+export function overlayForUrgent(top: Element | undefined): Element | undefined {
+  return top && top !== findBackdrop() ? top : undefined;
+}
+
+/** Ends what would keep the pointer from an urgent view: a pointer lock, or a fullscreen video, which renders no children. */
+export function freePointer(isOperable: boolean): void {
+  if (document.pointerLockElement) document.exitPointerLock();
+  // The request fails only if the page has left fullscreen meanwhile.
+  if (!isOperable && document.fullscreenElement) document.exitFullscreen().catch(() => {});
+}
+
 /** Returns the overlay that other views wait for. A view that the user requests there opens inside it. */
 export function topOverlay(modal: Element | undefined): Element | undefined {
   const overlay = modal ?? (isBarred() ? barringPopup() : lightDismissForm()) ?? document.fullscreenElement ?? findBackdrop();

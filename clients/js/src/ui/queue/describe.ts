@@ -46,6 +46,7 @@ export function describeDelivery(engage: Engage, delivery: ViewDelivery): Delive
     kind: isChecklist(payload) ? "checklist" : (payload.kind as Kind),
     slot: placeOf(payload),
     priority: delivery.priority,
+    isUrgent: !!delivery.urgent,
     requestRank: requestRankOf(engage, delivery),
     isTest: !!delivery.test,
     usesCap: usesCap(delivery),
