@@ -38,6 +38,7 @@ const calls = {
   evaluate: (id, script) => pages.get(id).evaluate(script),
   close: (id) => pages.get(id).close(),
   shows: (id, text) => pages.get(id).getByText(text).first().isVisible(),
+  isEnabled: (id, selector) => pages.get(id).locator(selector).last().isEnabled(),
   tap: (id, selector) => pages.get(id).locator(selector).last().tap(),
   fill: (id, text) => pages.get(id).getByRole("textbox").fill(text),
 };

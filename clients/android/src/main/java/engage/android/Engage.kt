@@ -41,7 +41,7 @@ class Engage(application: Application, url: String, tokenProvider: TokenProvider
 
     private val main = MainThread()
     private val host: ViewHost =
-        ViewHost(application, main, onInput = { sessions.markInput() }) { sessions.setScene(it) }
+        ViewHost(application, main, onInput = { sessions.markInput(it) }) { sessions.setScene(it) }
     private val sessions: Sessions = Sessions(application, url.trim().trimEnd('/'), tokenProvider, main, host)
 
     init {

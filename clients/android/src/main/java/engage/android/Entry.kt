@@ -15,6 +15,9 @@ package engage.android
 
 import engage.Delivery
 
+/** The time on screen after which a settled view counts as read. */
+internal const val READ_MS = 5_000L
+
 internal enum class ViewState {
     /** The view waits for its screen, its delay or its turn. */
     WAITING,
@@ -39,12 +42,18 @@ internal class Entry(val delivery: Delivery) {
     var state = ViewState.WAITING
         private set
 
-    /** Whether the view has ever been [ViewState.ON_SCREEN]. */
-    var wasShown = false
+    /** The monotonic time at which the view was first [ViewState.ON_SCREEN]. */
+    var firstShownAtNs: Long? = null
         private set
 
     /** Whether a view that [settles when shown][settlesWhenSeen] has had its second, or the user's action (S2). */
     var isSettled = false
+
+    val wasShown: Boolean get() = firstShownAtNs != null
+    val isRead: Boolean get() = isSettled && screenTime.totalMs >= READ_MS
+
+    /** Whether the view is urgent, and still needs the user's attention (S4). */
+    val isPressing: Boolean get() = delivery.isUrgent && !isRead && !isDone
 
     /** Whether this is a survey that has been on screen, and has input, a finished step or stored answers. */
     val isBegun: Boolean get() = wasShown && delivery.kind == "survey" && (delivery.isStarted || delivery.hasProgress)
@@ -57,7 +66,7 @@ internal class Entry(val delivery: Delivery) {
 
     fun show() {
         state = ViewState.ON_SCREEN
-        wasShown = true
+        firstShownAtNs = firstShownAtNs ?: System.nanoTime()
     }
 
     fun finish() {

@@ -29,6 +29,9 @@ internal class Overlay(val activity: Activity, val view: OpenView, val renderer:
     /** The app's views behind a modal, and their own importance for accessibility. */
     private var covered: Map<View, Int>? = null
 
+    /** The app's view from which an urgent modal has taken the focus. */
+    private var interrupted: View? = null
+
     private val slot: String? get() = size?.getString("slot")
     private val isAtBottom: Boolean get() = isAtBottom(slot)
 
@@ -68,7 +71,8 @@ internal class Overlay(val activity: Activity, val view: OpenView, val renderer:
         val bottomSpace = if (edges.isKeyboardOpen) edges.keyboardHeight else offset
         setPadding(0, if (isAtBottom) edges.bars.top else 0, 0, bottomSpace)
         // Above the keyboard, the view would cover the app's field.
-        visibility = if (isAtBottom && edges.isKeyboardOpen && !webView.hasFocus()) INVISIBLE else VISIBLE
+        val coversField = isAtBottom && edges.isKeyboardOpen && !webView.hasFocus()
+        visibility = if (coversField && !view.isUrgent) INVISIBLE else VISIBLE
         // The back button first closes the keyboard.
         backButton.setEnabled(size?.optBoolean("closable") == true && !edges.isKeyboardOpen)
         setModal(slot == "center")
@@ -128,10 +132,13 @@ internal class Overlay(val activity: Activity, val view: OpenView, val renderer:
         if (isModal == (covered != null)) return
         covered?.forEach { (sibling, importance) -> sibling.importantForAccessibility = importance }
         covered = null
+        interrupted?.requestFocus()
+        interrupted = null
         if (!isModal) return
         val siblings = List(decor.childCount, decor::getChildAt) - this
         covered = siblings.associateWith { it.importantForAccessibility }
         for (sibling in siblings) sibling.importantForAccessibility = IMPORTANT_FOR_ACCESSIBILITY_NO_HIDE_DESCENDANTS
+        if (view.isUrgent) interrupted = decor.findFocus()
         webView.requestFocus()
     }
 

@@ -26,9 +26,11 @@ internal class Presentation(val entry: Entry, private val views: UserViews) : Op
 
     /** Whether the current WebView has drawn the view. Each Activity gets a new WebView. */
     private var isDrawn = false
+    private var lock: InputLock? = null
 
     override val user: String = views.user
     override val closesKeyboard: Boolean = delivery.isRequested
+    override val isUrgent: Boolean = delivery.isUrgent
     override val linkSchemes: JSONArray = session.linkSchemes
 
     /** Messages can still arrive after the queue has removed the view. */
@@ -36,19 +38,25 @@ internal class Presentation(val entry: Entry, private val views: UserViews) : Op
 
     fun send(message: JSONObject): Unit = views.display.send(this, message.toString())
 
-    fun reportSaved(): Unit = send(delivery.offer.pick("id", "window").put("type", "saved"))
+    fun reportSaved(): Unit = signal("saved")
 
-    /** Counts the time on screen, acts on it, and sets the timers for the next actions. */
-    fun advance(scene: Scene, timers: Timers) {
-        val isBehindKeyboard = scene.isKeyboardOpen && isAtBottom(slot)
-        val isVisible = entry.state == ViewState.ON_SCREEN && isDrawn && scene.isResumed && !isBehindKeyboard
-        entry.screenTime.count(isVisible, clock.awakeMs())
-        if (!isVisible || !delivery.settlesWhenSeen || entry.isSettled) return
-        val leftMs = SEEN_MS - entry.screenTime.continuousMs
-        if (leftMs > 0) timers.set("seen", leftMs, views::update) else markSeen(delivery.offer.opt("revision"))
+    fun prolongLock(input: Input) {
+        lock?.prolong(input, clock.awakeMs())
     }
 
-    override fun detach(): Unit = submit { isDrawn = false }
+    /** Acks or unlocks the view if that is due, and sets the timers. An app may have paused those of the WebView. */
+    fun advance(scene: Scene, timers: Timers) {
+        countScreenTime(scene, timers)
+        val lockedMs = (lock ?: return).endsAtMs - clock.awakeMs()
+        if (lockedMs > 0) return timers.set("unlock", lockedMs, views::update)
+        lock = null
+        signal("unlock")
+    }
+
+    override fun detach(): Unit = submit {
+        isDrawn = false
+        lock = null
+    }
 
     override fun receive(message: JSONObject): Unit = submit { apply(message) }
 
@@ -56,6 +64,22 @@ internal class Presentation(val entry: Entry, private val views: UserViews) : Op
         if (!entry.isDone) views.worker.report(code, "cannot show ${delivery.offer["id"]}: $cause")
         entry.fail()
     }
+
+    private fun countScreenTime(scene: Scene, timers: Timers) {
+        val isBehindKeyboard = scene.isKeyboardOpen && isAtBottom(slot) && !isUrgent
+        val isVisible = entry.state == ViewState.ON_SCREEN && isDrawn && scene.isResumed && !isBehindKeyboard
+        val time = entry.screenTime
+        time.count(isVisible, clock.awakeMs())
+        if (!isVisible || !delivery.settlesWhenSeen) return
+        if (time.continuousMs >= SEEN_MS) markSeen(delivery.offer.opt("revision"))
+        if (!entry.isSettled) {
+            timers.set("seen", SEEN_MS - time.continuousMs, views::update)
+        } else if (!entry.isRead) {
+            timers.set("read", READ_MS - time.totalMs, views::update)
+        }
+    }
+
+    private fun signal(type: String): Unit = send(delivery.offer.pick("id", "window").put("type", type))
 
     private fun submit(action: () -> Unit) {
         views.worker.submit {
@@ -73,6 +97,7 @@ internal class Presentation(val entry: Entry, private val views: UserViews) : Op
             "ready" -> if (entry.isDone) entry.close() else sendOffer()
             "size" -> slot = message.getString("slot")
             "shown" -> if (isCurrent) markShown(message)
+            "input" -> prolongLock(if (message.opt("kind") == "key") Input.KEY else Input.TAP)
             "step" -> record("ack", message)
             "draft" -> saveDraft(message.getJSONObject("draft"))
             "complete", "dismiss" -> finish(message)
@@ -89,6 +114,7 @@ internal class Presentation(val entry: Entry, private val views: UserViews) : Op
 
     private fun markShown(message: JSONObject) {
         isDrawn = true
+        if (isUrgent) lock = InputLock(clock.awakeMs())
         if (entry.state != ViewState.LOADING) return
         entry.show()
         if (message.has("step") && !delivery.settlesWhenSeen && delivery in session.deliveries) record("ack", message)

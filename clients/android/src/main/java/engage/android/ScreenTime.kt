@@ -8,9 +8,14 @@ internal class ScreenTime {
     var continuousMs = 0L
         private set
 
+    var totalMs = 0L
+        private set
+
     /** Call it whenever `isVisible` changes, and before reading a result. */
     fun count(isVisible: Boolean, nowMs: Long) {
-        continuousMs += nowMs - (countedAtMs ?: nowMs)
+        val passedMs = nowMs - (countedAtMs ?: nowMs)
+        continuousMs += passedMs
+        totalMs += passedMs
         countedAtMs = nowMs
         if (!isVisible) interrupt()
     }

@@ -77,7 +77,7 @@ internal class Sessions(
         views?.queue?.look(scene, viewFilter)
     }
 
-    fun markInput(): Unit = submit { views?.session?.usage?.markUsed() }
+    fun markInput(input: Input): Unit = submit { views?.markInput(input) }
 
     fun track(event: String, properties: JSONObject?): Unit =
         submit { viewsFor("track")?.session?.track(event, properties) }

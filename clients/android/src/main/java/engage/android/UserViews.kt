@@ -31,6 +31,12 @@ internal class UserViews(
     /** Requests a campaign for a view's button, and shows a toast if the campaign does not open. */
     fun requestFromView(campaign: String): Unit = request(campaign, ::showRequestResult)
 
+    /** Applies a key or tap anywhere in the app. */
+    fun markInput(input: Input) {
+        session.usage.markUsed()
+        queue.current?.prolongLock(input)
+    }
+
     override fun token(): String? = tokenProvider.getToken(user)?.trim()
 
     override fun stateChanged(state: State) {

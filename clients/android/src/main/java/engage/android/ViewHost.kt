@@ -14,6 +14,9 @@ private const val FAILURES_MAX = 3
 internal interface OpenView {
     val user: String
     val closesKeyboard: Boolean
+
+    /** An urgent view stays visible above the app's keyboard, and gives the focus back. */
+    val isUrgent: Boolean
     val linkSchemes: JSONArray
 
     /** Applies a message from the renderer. */

@@ -85,9 +85,8 @@ internal class ViewQueue(
     }
 
     private fun openNext(ready: List<Entry>) {
-        val (fitting, blocked) = ready.sortedWith(compareBy(VIEW_ORDER, Entry::delivery)).partition {
-            canOpen(it) && hasRoomFor(it)
-        }
+        val turns = Turns(ready, current?.entry)
+        val (fitting, blocked) = turns.inOrder().partition { canOpen(it) && turns.hasRoomFor(it) }
         // A new view that cannot open yet must not hold the global cap.
         for (entry in blocked) {
             val holdsCap = entry.delivery.offer.optBoolean("capped") && !entry.delivery.isRequested && !entry.wasShown
@@ -103,12 +102,6 @@ internal class ViewQueue(
         next?.open()
         current = next?.let(present)
         display.show(current)
-    }
-
-    private fun hasRoomFor(entry: Entry): Boolean {
-        val open = current?.entry ?: return true
-        if (open.state == ViewState.FINISHED) return entry.delivery.isRequested
-        return entry.delivery.displaces(open.delivery)
     }
 
     private fun mayStay(entry: Entry): Boolean = entry.delivery.belongsIn(scene) &&
@@ -140,7 +133,7 @@ internal class ViewQueue(
             .onFailure { worker.report("internal", "the view filter failed: $it") }.getOrDefault(false)
 
     private fun canOpen(entry: Entry): Boolean =
-        isDue(entry) && scene.isFocused && (!scene.isKeyboardOpen || entry.delivery.isRequested)
+        isDue(entry) && scene.isFocused && (!scene.isKeyboardOpen || entry.delivery.isRequested || entry.isPressing)
 
     /** Returns whether the client knows enough to show the view, which another device may have finished (S3). */
     private fun isDue(entry: Entry): Boolean = when {

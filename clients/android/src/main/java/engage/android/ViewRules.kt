@@ -1,4 +1,4 @@
-// Decides where a view belongs, how long it waits, and which one goes first. The rules are those of React Native.
+// Decides where a view belongs, and how long it waits. The rules are those of React Native.
 package engage.android
 
 import engage.Delivery
@@ -35,7 +35,7 @@ internal val Delivery.settlesWhenSeen: Boolean get() = offer.opt("settle_on") ==
 internal val Delivery.isRequestToast: Boolean get() = offer.has("request_result")
 
 /** Whether the user who requested the delivery, or the colleague who sent it as a test, is waiting for it. */
-private val Delivery.isAwaited: Boolean get() = isRequested || offer.optBoolean("test")
+internal val Delivery.isAwaited: Boolean get() = isRequested || offer.optBoolean("test")
 
 /** A view that the user has started never waits. */
 internal val Delivery.delayMs: Long
@@ -46,14 +46,6 @@ internal val Delivery.delayMs: Long
 
 internal val Delivery.endsAt: Long
     get() = if (offer.isNull("ends_in_ms")) Long.MAX_VALUE else sentAt + offer.getLong("ends_in_ms")
-
-/** The latest request comes first, then the latest test, and then the highest priority. */
-internal val VIEW_ORDER: Comparator<Delivery> = compareByDescending(Delivery::requestedAtNs)
-    .thenByDescending { if (it.isAwaited) it.arrivedAtNs else null }
-    .thenByDescending(Delivery::priority)
-
-internal fun Delivery.displaces(other: Delivery): Boolean =
-    VIEW_ORDER.compare(this, other) < 0 && (isAwaited || (kind == "banner" && other.kind == "banner"))
 
 internal fun Delivery.belongsIn(scene: Scene): Boolean {
     if (kind !in KINDS || scene.isExcluded) return false
