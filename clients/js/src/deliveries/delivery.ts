@@ -2,7 +2,7 @@
  * One delivery, as an app holds it. It says what the person does with it, and changes as the server says.
  */
 import { createEmitter } from "../platform/emitter.ts";
-import type { ViewDelivery } from "./for-views.ts";
+import type { Deadlines, ViewDelivery } from "./for-views.ts";
 import { failure, quiet } from "../platform/error.ts";
 import type { Word } from "../protocol/outbox.ts";
 import type { Confirmed, Delivery, DeliveryEvents, WithdrawReason } from "../types.ts";
@@ -13,6 +13,7 @@ import { offeredOf } from "../protocol/words.ts";
 export interface Shower {
   /** Rejects only for good. `onSaved` is called if the word is stored before it is confirmed. */
   say(word: Word, onSaved: () => void): Promise<Confirmed>;
+  deadlines(): Deadlines;
   /** The user has acted on it. */
   acted(): void;
   /** It is off the screen; `isForNow`: it may come again. */
@@ -31,6 +32,8 @@ export interface Shown {
   offer(): OfferMessage | undefined;
   /** Whoever has taken it keeps it back. */
   isWaiting(): boolean;
+  /** The time until the client must remove it. The server withdraws what the user has begun or finished. */
+  endsInMs(): number;
   /** Whether the user has completed or dismissed it in this page. */
   isDone(): boolean;
   /** The server tells how far another device is, or a new payload. Returns whether that is news. */
@@ -114,6 +117,7 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
       return say(message.step - 1, data);
     },
     hasInput,
+    deadlines: shower.deadlines,
     markStarted() {
       isStarted = true;
     },
@@ -136,6 +140,7 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
     offer: () => (last ? undefined : message),
     isWaiting: () => isWaiting,
     isDone: () => isDone,
+    endsInMs: () => (isDone || (!last && hasInput()) ? Infinity : shower.deadlines().ttlLeftMs),
     granted: () => emit("resume"),
     markRequested: () => take({ ...message, requested: true }),
     changed(news) {

@@ -1,4 +1,5 @@
 /** One page's client. It talks to the device, which runs in this tab or in the leader tab. */
+import { deadlinesOf } from "./deadlines.ts";
 import { createRequests } from "./defer-requests.ts";
 import { createDelivery, type Shown } from "./delivery.ts";
 import { createServerClock } from "../device/server-clock.ts";
@@ -27,10 +28,13 @@ import { confirmedOf } from "../protocol/words.ts";
 /** How long a view may be away, and come back, before others are let in. */
 const UNHEARD_MS = 1_000;
 
+/** A long timer overflows, and stops during sleep. */
+const END_CHECK_MAX_MS = 60_000;
+
 /** Starts a client. It connects by itself, and again after every loss, until it is closed. */
 export const connect: Connect = (options) => {
   const environment = findEnvironment(options.environment);
-  const { setTimeout, now, random } = environment;
+  const { setTimeout, clearTimeout, now, random } = environment;
   const { on, has, emit } = createEmitter<Events>();
   /** On the screen, by key. */
   const screen = new Map<string, Shown>();
@@ -48,6 +52,7 @@ export const connect: Connect = (options) => {
   const usage = createUsage(environment);
   const serverClock = createServerClock(environment);
   const freshness = createFreshnessWatch(environment, () => {
+    removeEnded();
     tabs?.post(presence());
     emit("change");
   });
@@ -60,6 +65,7 @@ export const connect: Connect = (options) => {
   const refresh = (): void => {
     engage.deliveries = [...screen.values()].map((shown) => shown.delivery);
     watchClock();
+    watchEnds();
     emit("change");
   };
 
@@ -69,6 +75,25 @@ export const connect: Connect = (options) => {
 
   /** Who doesn't listen shows nothing: others shall. */
   const isVisible = (): boolean => (has("offer") || has("notice")) && isPageVisible();
+
+  let endTimer: unknown;
+
+  const watchEnds = (): void => {
+    clearTimeout(endTimer as never);
+    const leftMs = Math.min(...[...screen.values()].map((shown) => shown.endsInMs()));
+    if (leftMs < Infinity) endTimer = setTimeout(removeEnded, Math.min(leftMs, END_CHECK_MAX_MS));
+  };
+
+  const removeEnded = (): void => {
+    for (const [key, shown] of [...screen]) {
+      if (shown.endsInMs() > 0) continue;
+      const offer = shown.offer();
+      withdraw(key, "expired");
+      // If the clock was only set forward, the next pong reveals that, and the delivery returns.
+      if (offer) queue.set(key, offer);
+    }
+    watchEnds();
+  };
 
   const watchClock = (): void => freshness.setWatching(!isClosed && page?.pageState() === "live" && isVisible() && (engage.state.name === "open" || screen.size > 0));
 
@@ -132,6 +157,7 @@ export const connect: Connect = (options) => {
     if (hasReturned) {
       usage.arrive();
       freshness.return();
+      removeEnded();
     } else if (!wasPageVisible) freshness.hide();
     watchClock();
     tabs?.post({ ...presence(), isUse: hasReturned });
@@ -159,6 +185,7 @@ export const connect: Connect = (options) => {
       const offer = shown.offer();
       if (offer && isOutdated(environment, offer, unloadedAt)) withdraw(key, "moved");
     }
+    removeEnded();
     tabs?.back();
     engage.look();
   };
@@ -213,6 +240,7 @@ export const connect: Connect = (options) => {
           return say(word, onSaved);
         },
         stands,
+        deadlines: () => deadlinesOf(message, serverClock.now()),
         acted: () => noteUse(usage.ack),
         defer: (missing) => void (screen.get(key) === shown && setDeferred(shown.offer() || message, true, missing)),
         resume: (missing) => screen.get(key) === shown && resume(shown.offer() || message, missing),
@@ -230,7 +258,8 @@ export const connect: Connect = (options) => {
           leave(key);
         },
       });
-      const belongs = !released.has(key) && isAccepted(shown.delivery) && isAllowed(engage, options, shown.delivery);
+      const isDue = message.step > 1 || message.data !== null || deadlinesOf(message, serverClock.now()).opensWithinMs > 0;
+      const belongs = isDue && !released.has(key) && isAccepted(shown.delivery) && isAllowed(engage, options, shown.delivery);
       if (!belongs) setDeferred(message, true);
       if (!belongs || !resume(message)) continue;
       queue.delete(key);

@@ -8,6 +8,8 @@ import type { Delivery, Engage, Notice } from "../types.ts";
 export const NOTICE_WAIT_MS = 60_000;
 
 export interface Deadlines {
+  /** The time until the `ttl` removes the view. */
+  readonly ttlLeftMs: number;
   /** The time for which the view may still appear for the first time. */
   readonly opensWithinMs: number;
 }

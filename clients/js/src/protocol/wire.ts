@@ -26,6 +26,10 @@ export interface OfferMessage extends Revised {
   readonly payload: unknown;
   readonly priority: number;
   readonly expires_in_ms: number;
+  /** No edit can postpone the end that `expires_in_ms` gives. */
+  readonly fixed_lifetime?: boolean;
+  /** The time from `at` until the `ttl` removes the view. */
+  readonly ttl_ms?: number;
   readonly at: number;
   readonly variant?: string;
   readonly test?: boolean;

@@ -7,7 +7,7 @@ import { type ConfirmedMessage, isSettled, type OfferMessage, type WindowFields 
 export const windowOf = ({ id, opened_at, closes_at }: WindowFields): Window => ({ id, openedAt: opened_at, closesAt: closes_at });
 
 /** What a delivery has of its offer. */
-export const offeredOf = ({ type: _type, at: _at, resume: _resume, deferred: _deferred, moved: _moved, ends_in_ms: _endsInMs, repeats_after_ms: repeatsAfterMs, settle_on: settleOn, expires_in_ms: expiresInMs, step: nextStep, ...same }: OfferMessage) => ({
+export const offeredOf = ({ type: _type, at: _at, resume: _resume, deferred: _deferred, moved: _moved, ttl_ms: _ttlMs, fixed_lifetime: _fixedLifetime, ends_in_ms: _endsInMs, repeats_after_ms: repeatsAfterMs, settle_on: settleOn, expires_in_ms: expiresInMs, step: nextStep, ...same }: OfferMessage) => ({
   ...same,
   ...(repeatsAfterMs !== undefined && { repeatsAfterMs }),
   settleOn,

@@ -41,6 +41,8 @@ export interface DeliveryFacts {
   readonly delayLeftMs: number;
   /** The time until the campaign's `ends_at`. */
   readonly endsInMs: number;
+  /** The time until the `ttl` ends. */
+  readonly ttlLeftMs: number;
   /** The time for which the view may still appear for the first time. */
   readonly opensWithinMs: number;
 }

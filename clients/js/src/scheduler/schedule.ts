@@ -58,12 +58,18 @@ function close(pass: Pass, view: View): void {
   pass.waiting = pass.waiting.filter((other) => other !== view);
 }
 
+/** Whether the view has yet to appear. A notice that has left the screen before its ack counts as new. */
+function isNew(view: View): boolean {
+  if (view.source === "notice") return !view.isAcked && view.presence !== "visible";
+  return !view.wasSeen && !view.isBegun;
+}
+
 /** Whether the view can never be shown again. */
 function isOver(pass: Pass, view: View): boolean {
   if (view.source === "notice" && pass.facts.isSignedOut) return true;
-  // A notice that has left the screen before its ack counts as new.
-  const isNew = view.source === "notice" ? !view.isAcked && view.presence !== "visible" : !view.wasSeen;
-  if (isNew && isUp(pass, view.opensWithinMs)) return true;
+  // The server withdraws what the user has begun. Until then, they may finish it offline.
+  if (!view.isBegun && !view.isFinished && isUp(pass, view.ttlLeftMs)) return true;
+  if (isNew(view) && isUp(pass, view.opensWithinMs)) return true;
   // A settled message does not follow the user, but a tour continues on other pages.
   const isSettled = view.source === "notice" ? !!view.isAcked : view.isSettled;
   const isDone = view.isFinished || (isSettled && view.kind !== "tour");

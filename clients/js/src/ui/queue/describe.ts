@@ -57,6 +57,7 @@ export function describeDelivery(engage: Engage, delivery: ViewDelivery): Delive
     isBegun: isBegun(delivery),
     delayLeftMs: delayLeftMs(delivery),
     endsInMs: (delivery.endsAt ?? Infinity) - Date.now(),
+    ttlLeftMs: Infinity,
     opensWithinMs: Infinity,
     ...delivery.deadlines?.(),
   };

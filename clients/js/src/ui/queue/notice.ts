@@ -33,6 +33,6 @@ export function asDelivery({ id, payload, seen, ageMs }: ViewNotice, close: () =
     defer: ignore,
     resume: () => true,
     setVisible: ignore,
-    deadlines: () => ({ opensWithinMs: waitMs - (ageMs?.() ?? Date.now() - createdAt) }),
+    deadlines: () => ({ ttlLeftMs: Infinity, opensWithinMs: waitMs - (ageMs?.() ?? Date.now() - createdAt) }),
   };
 }
