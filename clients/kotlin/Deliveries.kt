@@ -4,6 +4,12 @@ import org.json.JSONObject
 
 private val SETTLED_STATES = setOf("completed", "dismissed", "expired", "withdrawn", "dropped")
 
+/** Keeps a sum with the clock's time from overflowing. */
+private const val DURATION_MAX_MS = Long.MAX_VALUE / 4
+
+/** The longest wait before a view's end is compared with the clock again, because timers stop during sleep. */
+internal const val END_CHECK_MAX_MS = 30_000L
+
 /** An offer with all later updates and steps. `sentAt` is a time of the client's [Clock]. */
 internal class Delivery(val offer: JSONObject, val sentAt: Long) {
     val key: String = offer.key
@@ -19,6 +25,17 @@ internal class Delivery(val offer: JSONObject, val sentAt: Long) {
     val isRequested: Boolean get() = requestedAtNs != null
     val priority: Int get() = offer.optInt("priority")
     val hasProgress: Boolean get() = offer.step > 1 || offer.data != null
+
+    /** The end of the `ttl`, which removes a view that the user has not begun, even if it has settled (S5). */
+    val ttlEndsAt: Long = timeAfter("ttl_ms")
+
+    /** The time from which the view must not appear for the first time (S5). */
+    val opensUntil: Long =
+        if (offer.optBoolean("fixed_lifetime")) minOf(ttlEndsAt, timeAfter("expires_in_ms")) else ttlEndsAt
+
+    /** Returns the end of the duration in the offer's `field`, or `Long.MAX_VALUE` if the offer has none. */
+    fun timeAfter(field: String): Long =
+        if (offer.isNull(field)) Long.MAX_VALUE else sentAt + minOf(offer.getLong(field), DURATION_MAX_MS)
 
     fun markRequested() {
         requestedAtNs = System.nanoTime()

@@ -36,7 +36,7 @@ class EngageClient(url: String, user: String, context: JSONObject, store: Store,
 
     /** Reports that the view has closed, so that the next delivery can be shown. */
     fun finish(offer: JSONObject): Future<*> = worker.submit {
-        views.onScreen.remove(offer.key, offer)
+        if (views.onScreen[offer.key]?.offer === offer) views.onScreen.remove(offer.key)
         views.update()
     }
 
@@ -62,7 +62,8 @@ class EngageClient(url: String, user: String, context: JSONObject, store: Store,
         CompletableFuture<RequestResult>().also { worker.submit { session.requests.add(campaign, it::complete) } }
 
     private inner class Views : Session.Listener {
-        val onScreen = HashMap<String, JSONObject>()
+        val onScreen = HashMap<String, Delivery>()
+        private val timers = Timers(worker)
 
         override val isExtended: Boolean = app is ExtendedApp
 
@@ -75,29 +76,41 @@ class EngageClient(url: String, user: String, context: JSONObject, store: Store,
 
         override fun update() {
             session.confirmation.checkClock()
-            if (!session.isUpToDate) return // C12, S3
+            val now = worker.clock.now()
+            for (delivery in onScreen.values.filter { endOf(it) <= now }) hide(delivery.key)
+            if (session.isUpToDate) showWaiting(now) // C12, S3
+            timers.cancelAll()
+            val nextEnd = onScreen.values.map(::endOf).filter { it < Long.MAX_VALUE }.minOrNull() ?: return
+            timers.set("end", minOf(nextEnd - now, END_CHECK_MAX_MS), ::update)
+        }
+
+        private fun endOf(delivery: Delivery): Long = // S5
+            if (delivery.isStarted || delivery.hasProgress) Long.MAX_VALUE else delivery.ttlEndsAt
+
+        private fun showWaiting(now: Long) {
             val order = compareByDescending(Delivery::requestedAtNs).thenByDescending(Delivery::priority)
             for (delivery in session.deliveries.unfinished().filter { it.key !in onScreen }.sortedWith(order)) {
                 if (onScreen.isNotEmpty() && !isExtended) return
-                if (!delivery.isRequested && !app.canShow(delivery.offer)) {
+                if (now >= delivery.opensUntil || (!delivery.isRequested && !app.canShow(delivery.offer))) {
                     session.deliveries.defer(delivery)
                 } else if (session.deliveries.resume(delivery)) {
-                    onScreen[delivery.key] = delivery.offer
+                    onScreen[delivery.key] = delivery
                     app.show(delivery.offer)
                 }
             }
         }
 
         override fun changed(delivery: Delivery, message: JSONObject) {
-            if (onScreen[delivery.key] === delivery.offer) app.change(delivery.offer, message)
+            if (onScreen[delivery.key] === delivery) app.change(delivery.offer, message)
         }
 
         override fun hide(key: String) {
-            onScreen.remove(key)?.let(app::hide)
+            onScreen.remove(key)?.let { app.hide(it.offer) }
         }
 
         override fun notice(notice: JSONObject, sentAt: Long) {
-            if (worker.clock.now() - sentAt <= NOTICE_WAIT_MS) (app as? ExtendedApp)?.notice(notice)
+            val waitMs = minOf(notice.optLong("ttl_ms", Long.MAX_VALUE), NOTICE_WAIT_MS)
+            if (worker.clock.now() - sentAt < waitMs) (app as? ExtendedApp)?.notice(notice)
         }
 
         override fun userLeft(): Unit = onScreen.keys.toList().forEach(::hide)

@@ -9,7 +9,7 @@ import java.util.UUID
 private const val NOTICE_REPEAT_MS = 60_000
 
 /** The longest time between the sending of a notice and its view, apart from its `delay` (S3). */
-internal const val NOTICE_WAIT_MS = 60_000
+internal const val NOTICE_WAIT_MS = 60_000L
 
 /** One user's side of the protocol. Call it only on the worker's thread. */
 internal class Session(

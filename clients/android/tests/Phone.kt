@@ -94,7 +94,9 @@ abstract class Phone {
     fun fault(name: String) = Harness.call("fault", name)
 
     /** Advances the wall clock without any event. Timers and `nanoTime` stay behind, as they do in a sleep. */
-    fun sleep(duration: Duration) {
+    fun sleep(duration: Duration) = moveClock(duration)
+
+    fun moveClock(duration: Duration) {
         val earlier = messageClock
         messageClock = { earlier() + duration.toMillis() }
     }

@@ -1,15 +1,13 @@
 package engage.android
 
 import engage.Delivery
+import engage.END_CHECK_MAX_MS
 import engage.KEYS_MAX
 import engage.NOTICE_WAIT_MS
 import engage.Session
 import engage.State
 import engage.Timers
 import engage.Worker
-
-/** The longest wait before a message's end is compared with the clock again, because timers stop during sleep. */
-private const val END_CHECK_MAX_MS = 30_000L
 
 /** Chooses the one delivery or notice that is on screen. Entry.kt has the states of a view. */
 internal class ViewQueue(
@@ -65,8 +63,13 @@ internal class ViewQueue(
         timers.cancelAll()
         current?.advance(scene, timers)
         openNext(findReady(now))
-        val endsAt = current?.delivery?.endsAt?.takeIf { it in now + 1 until Long.MAX_VALUE } ?: return
-        timers.set("end", minOf(endsAt - now, END_CHECK_MAX_MS), ::update)
+        current?.let { watchEnd(it.delivery, now) }
+    }
+
+    private fun watchEnd(delivery: Delivery, now: Long) {
+        val ends = listOf(delivery.endsAt, delivery.ttlEndsAt, delivery.opensUntil)
+        val nextEnd = ends.filter { it in now + 1 until Long.MAX_VALUE }.minOrNull() ?: return
+        timers.set("end", minOf(nextEnd - now, END_CHECK_MAX_MS), ::update)
     }
 
     /** Returns the entries that wait only for their turn, and defers the others. */
@@ -124,9 +127,14 @@ internal class ViewQueue(
         }
     }
 
-    /** While the server can still withdraw a message, the server decides, because the end may have been postponed. */
-    private fun hasEnded(entry: Entry, now: Long): Boolean =
-        entry.delivery.endsAt <= now && (entry.delivery !in session.deliveries || session.state != State.OPEN)
+    private fun hasEnded(entry: Entry, now: Long): Boolean {
+        val delivery = entry.delivery
+        if (!entry.wasShown && now >= delivery.opensUntil) return true
+        if (!entry.isBegun && now >= delivery.ttlEndsAt) return true
+        // While the server can still withdraw a message, the server decides, because an edit may have moved the end.
+        val canBeWithdrawn = delivery in session.deliveries && session.state == State.OPEN
+        return now >= delivery.endsAt && !canBeWithdrawn
+    }
 
     private fun isAllowed(delivery: Delivery): Boolean = delivery.isRequested ||
         runCatching { filter?.allows(delivery.offer.getString("id"), delivery.payload) != false }

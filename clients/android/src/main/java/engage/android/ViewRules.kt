@@ -44,8 +44,8 @@ internal val Delivery.delayMs: Long
         return (seconds.toDouble().coerceIn(0.0, DELAY_MAX_SECONDS) * 1000).toLong()
     }
 
-internal val Delivery.endsAt: Long
-    get() = if (offer.isNull("ends_in_ms")) Long.MAX_VALUE else sentAt + offer.getLong("ends_in_ms")
+/** The end of the delivery's campaign. */
+internal val Delivery.endsAt: Long get() = timeAfter("ends_in_ms")
 
 internal fun Delivery.belongsIn(scene: Scene): Boolean {
     if (kind !in KINDS || scene.isExcluded) return false
