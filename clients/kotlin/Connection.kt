@@ -26,14 +26,18 @@ private fun subjectOf(token: String): String? =
     runCatching { JSONObject(String(Base64.getUrlDecoder().decode(token.split('.')[1]))).getString("sub") }.getOrNull()
 
 /** Keeps a session's WebSocket open: gets tokens, detects a dead socket, and reconnects. */
-internal class Connection(private val url: String, private val worker: Worker, private val session: Session) {
+internal class Connection(
+    private val url: String,
+    private val http: OkHttpClient,
+    private val worker: Worker,
+    private val session: Session,
+) {
     /** These timers end with the socket. */
     val timers = Timers(worker)
     var state = State.OFFLINE
         private set
     val isWelcomed: Boolean get() = heartbeatMs > 0
 
-    private val http = OkHttpClient()
     private val isExtended = session.listener.isExtended
     private val tokens = Tokens(worker, session.listener::token)
     private var token: String? = null

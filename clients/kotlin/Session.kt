@@ -2,6 +2,7 @@
 // screen guarantees.
 package engage
 
+import okhttp3.OkHttpClient
 import org.json.JSONArray
 import org.json.JSONObject
 import java.util.UUID
@@ -19,6 +20,7 @@ internal class Session(
     store: Store,
     private val worker: Worker,
     val listener: Listener,
+    http: OkHttpClient = OkHttpClient(),
 ) {
     /** Chooses and shows the views. */
     interface Listener {
@@ -49,7 +51,7 @@ internal class Session(
     }
 
     private val device = store.get("engage:device") ?: createDevice(store)
-    private val connection = Connection(url, worker, this)
+    private val connection = Connection(url, http, worker, this)
     private val outbox = Outbox(store, user, worker.report)
     private val events = Events(store, user, connection, outbox::nextRef, worker.report)
     private val deferrals = Deferrals(connection, outbox)
