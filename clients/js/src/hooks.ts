@@ -3,6 +3,7 @@
  * `@engage/client/react` entry in React Native.
  */
 import { createContext, createElement, type ReactNode, useContext, useEffect, useMemo, useRef, useSyncExternalStore } from "react";
+import type { ViewClient, ViewDelivery } from "./deliveries/for-views.ts";
 import type { Delivery, Engage as Client, Notice, Options, State } from "./types.ts";
 import { NONE, START, useClient, useRejectionLog } from "./bindings/use-client.ts";
 
@@ -70,9 +71,34 @@ export function useDeliveries(): readonly Delivery[] {
   );
 }
 
-/** Returns the first of {@link useDeliveries} (the only one with `show: 1`) and acks it as shown once rendered. */
+/** Whether a delivery that has waited may appear now. After a sleep, the server must first confirm that it is still due. */
+function mayAppear(engage: ViewClient, delivery: ViewDelivery): boolean {
+  // An app's test may provide a client of its own.
+  if (!engage.freshness) return true;
+  const isCurrent = engage.state.name === "open" && engage.freshness() === "confirmed";
+  const hasTime = delivery.resumed || (delivery.deadlines?.().opensWithinMs ?? Infinity) > 0;
+  return isCurrent && hasTime && engage.isVisible();
+}
+
+/** The deliveries that `useDelivery` has returned. They stay on screen without a connection. */
+const appeared = new WeakSet<Delivery>();
+
+/**
+ * Returns the first of {@link useDeliveries} that the user has not completed, and acks it as shown once rendered. The next
+ * delivery waits until the page is visible and connected.
+ */
 export function useDelivery(): Delivery | undefined {
-  const delivery = useDeliveries()[0];
+  const engage = useEngage();
+  const deliveries: readonly ViewDelivery[] = useDeliveries();
+  const subscribe = useMemo(() => (changed: () => void) => engage.on("change", changed), [engage]);
+  const delivery = useSyncExternalStore(
+    subscribe,
+    () => deliveries.find((one) => !one.isCompleted?.() && (appeared.has(one) || mayAppear(engage, one))),
+    () => undefined,
+  );
+  useEffect(() => {
+    if (delivery) appeared.add(delivery);
+  }, [delivery]);
   useShown(delivery);
   return delivery;
 }
@@ -84,7 +110,7 @@ export function useShown(delivery: Delivery | undefined): void {
     if (delivery?.state !== "offered") return undefined;
     let isAcked = false;
     const ackIfVisible = (): void => {
-      if (isAcked || delivery.signal.aborted || engage?.isVisible() === false) return;
+      if (isAcked || delivery.signal.aborted || engage?.isVisible?.() === false) return;
       isAcked = true;
       void delivery.shown();
     };

@@ -106,7 +106,10 @@ export interface Engage {
    * already on screen. Waits up to 20 s for a connection and a response, and then rejects with the code `timeout`.
    */
   request(id: string): Promise<RequestResult>;
-  /** Overrides the page's visibility. Pass `"page"` to follow the page again. */
+  /**
+   * Overrides the page's visibility. With `false`, the deliveries move to another visible device immediately. Pass `"page"`
+   * to follow the page again.
+   */
   setVisible(visible: boolean | "page"): void;
   /** Whether the client counts as visible. Always false without an `offer` or `notice` listener. */
   isVisible(): boolean;
@@ -254,7 +257,10 @@ export interface Delivery<Payload = unknown, Data = unknown> {
    * while this is true.
    */
   readonly saved: boolean;
-  /** Aborted when the delivery must be removed from the screen. `signal.reason` is a {@link WithdrawReason}. */
+  /**
+   * Aborted when the delivery must be removed from the screen. That includes the end of its `ttl`, also if it has settled
+   * or the device is offline. `signal.reason` is a {@link WithdrawReason}.
+   */
   readonly signal: AbortSignal;
   /** Acks that the delivery is on screen. */
   shown(): Promise<Confirmed>;
@@ -271,7 +277,8 @@ export interface Delivery<Payload = unknown, Data = unknown> {
   complete(data?: Data): Promise<Confirmed>;
   /**
    * Dismisses the delivery. If the engagement has a `snooze`, it is offered again later. `data` (JSON, up to 4 KiB) can
-   * carry a reason, and replaces earlier data.
+   * carry a reason, and replaces earlier data. Within 2 seconds after the delivery has `moved`, this saves the data but
+   * dismisses nothing, because the user is about to see the delivery elsewhere.
    */
   dismiss(data?: Data): Promise<Confirmed>;
   /**

@@ -11,6 +11,7 @@ import { offeredOf } from "../protocol/words.ts";
 
 /** What a delivery needs of the page that shows it. */
 export interface Shower {
+  now(): number;
   /** Rejects only for good. `onSaved` is called if the word is stored before it is confirmed. */
   say(word: Word, onSaved: () => void): Promise<Confirmed>;
   deadlines(): Deadlines;
@@ -48,6 +49,9 @@ export interface Shown {
   markRequested(): void;
 }
 
+/** An app's dialog has closed this long after a withdrawal, also with an animation. */
+const CLOSING_MS = 2000;
+
 type Changing = { -readonly [Name in keyof ViewDelivery]: ViewDelivery[Name] };
 
 export function createDelivery(message: OfferMessage, shower: Shower): Shown {
@@ -60,6 +64,7 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
   let isWaiting = false;
   let isStarted = false;
   let calls = 0;
+  let movedAt = -Infinity;
 
   const take = (next: OfferMessage): void => {
     Object.assign(delivery, offeredOf((message = next)));
@@ -102,6 +107,17 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
     return say(step, (data as Event | undefined)?.preventDefault ? undefined : data);
   };
 
+  /**
+   * Many dialogs report being closed by `signal` as a dismissal. That would end a delivery that has only moved, on the
+   * device that shows it now. So such a dismissal is not sent, and its data is saved as a draft.
+   */
+  const dismiss = (data?: unknown): Promise<Confirmed> => {
+    if (last || shower.now() - movedAt > CLOSING_MS) return leaving(undefined, data);
+    const hasData = data !== undefined && !(data as Event | null)?.preventDefault;
+    if (hasData && settle_on === "completed" && message.step <= steps) return say(message.step - 1, data);
+    return Promise.resolve({ id, window, steps, state: delivery.state, step: delivery.confirmed, yours: false, settled: false, at: message.at });
+  };
+
   const delivery: Changing = {
     ...offeredOf(message),
     confirmed: step - 1,
@@ -117,12 +133,13 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
       return say(message.step - 1, data);
     },
     hasInput,
+    isCompleted: () => isDone && message.step > steps,
     deadlines: shower.deadlines,
     markStarted() {
       isStarted = true;
     },
     complete: (data) => leaving(steps, data),
-    dismiss: (data) => leaving(undefined, data),
+    dismiss,
     claim: () => quiet(say(0).then((confirmed) => ({ ...confirmed, show: !abort.signal.aborted && (confirmed.yours || !confirmed.settled) }))),
     close: () => shower.left(),
     release: () => shower.left(true),
@@ -166,6 +183,7 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
       return hasInput();
     },
     withdrawn(reason) {
+      if (reason === "moved") movedAt = shower.now();
       abort.abort(reason);
       if (reason === "expired") emit("expire");
       emit("withdraw", reason);

@@ -239,6 +239,7 @@ export const connect: Connect = (options) => {
           recordProgress(environment, message, word);
           return say(word, onSaved);
         },
+        now,
         stands,
         deadlines: () => deadlinesOf(message, serverClock.now()),
         acted: () => noteUse(usage.ack),
