@@ -16,10 +16,13 @@ export function belongsOn({ payload, requested }: Delivery, screen = "/"): boole
   return !!requested || ((typeof payload.where !== "string" || matches(payload.where)) && !exceptions(payload.except).some(matches));
 }
 
+/** The deliveries that the views have opened. They stay in the client on other screens, so that they can return offline. */
+export const keptByViews = new WeakSet<Delivery>();
+
 /** Puts deliveries that do not belong on the screen back in the queue, and offers the waiting ones that do. */
 export function showOnlyFor(engage: Engage, screen: string | undefined): void {
   for (const delivery of engage.deliveries) {
-    if (belongsOn(delivery, screen)) continue;
+    if (belongsOn(delivery, screen) || keptByViews.has(delivery)) continue;
     // A finished delivery is only waiting for its confirm.
     if (delivery.nextStep > delivery.steps) delivery.close();
     else delivery.release();

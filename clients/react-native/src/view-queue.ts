@@ -19,7 +19,7 @@ import { requestNotice } from "../../js/src/ui/queue/request-notice.ts";
 import { createRunner, type Setbacks } from "../../js/src/ui/queue/runner.ts";
 import { type Draft, isRenderable, type ViewEvent } from "../../js/src/webview/bridge.ts";
 import type { Drafts } from "./drafts.ts";
-import { belongsOn } from "./screens.ts";
+import { belongsOn, keptByViews } from "./screens.ts";
 
 export interface OpenView {
   /** Differs for every view that opens. */
@@ -159,6 +159,7 @@ export function createViewQueue(
     const opening: Opening = { entry };
     current = opening;
     entry.presence = "covered";
+    keptByViews.add(subject);
     // The keyboard would hide a requested view or a modal. Other urgent views appear above it.
     if (Keyboard.isVisible() && (subject.requested || slotOf(subject.payload as Payload) === "center")) Keyboard.dismiss();
     const draft = openEntry(drafts.update, userOf(engage), keyOf(subject));
@@ -251,9 +252,7 @@ export function createViewQueue(
         current?.unlock?.();
         break;
       case "defer":
-        // `look` offers a released delivery again.
-        if (action.reason === "held_back" && !notices.has(subject)) subject.release();
-        else subject.defer();
+        subject.defer();
         break;
     }
   };
@@ -294,8 +293,11 @@ export function createViewQueue(
       isStopped = true;
       runner.stop();
       for (const subscription of [...keyboard, appState]) subscription.remove();
-      for (const { subject } of entries) countDelay(subject, belongsOn(subject, screen), false);
       for (const stop of stops) stop();
+      for (const { subject } of entries) {
+        countDelay(subject, belongsOn(subject, screen), false);
+        if (keptByViews.delete(subject) && !belongsOn(subject, screen)) subject.release();
+      }
       // A banner that has settled must not reappear when the views are mounted again.
       if (current?.entry.wasSeen) current.entry.subject[current.entry.isFinished ? "close" : "release"]();
       onChange(undefined);

@@ -34,6 +34,8 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
   const serverClock = createServerClock(environment);
   /** The node has rejected a message that has no response. It may have been the token or the visibility, so both are sent again. */
   let mustRepeatToken = false;
+  /** By the server's clock. */
+  let welcomedAt = 0;
   let helloRefs: number[] = [];
   const deferrals = createDeferrals(environment, () => void pump());
   let canRequest: boolean | undefined;
@@ -176,7 +178,8 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
       case "offer":
         // The offer may wait for hours before a tab shows it.
         if (message.ends_in_ms !== undefined) message.endsAt = now() + message.ends_in_ms;
-        screen.hold(message);
+        // An offer is never older than its connection, even if its node's clock is behind.
+        screen.hold({ ...message, at: Math.max(message.at, welcomedAt) });
         deferrals.repeat(message);
         return screen.place();
       case "grant":
@@ -239,6 +242,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     identify: async (token) => (session.accept(token) ? session.load() : line.finish("other_user", "")),
     hello,
     welcome({ acks, dismissals = [], features, server_time }) {
+      welcomedAt = server_time;
       serverClock.set(server_time);
       canRequest = features?.includes("request");
       [...acks, ...dismissals].forEach((answer, index) => answered(answer, helloRefs[index]));

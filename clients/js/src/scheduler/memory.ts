@@ -2,7 +2,7 @@
  * What the scheduler remembers between calls: since when a fact has been true, and what it has already done.
  */
 import type { Facts, ViewFacts, ViewId } from "./facts.ts";
-import { belongs, isReady, isRequested } from "./readiness.ts";
+import { belongs, isAwaited, isReady } from "./readiness.ts";
 
 /** After this time on the screen, the user has read a message. */
 export const READ_MS = 5000;
@@ -16,7 +16,8 @@ export interface ViewMemory {
   readonly firstVisibleAt?: number | undefined;
   /** The view has been visible for {@link READ_MS} without a break. */
   readonly wasRead?: boolean | undefined;
-  readonly requestedAt?: number | undefined;
+  /** When the user last requested the view, or when it arrived as a test. */
+  readonly awaitedAt?: number | undefined;
   readonly isAcked?: boolean | undefined;
   readonly isUnlocked?: boolean | undefined;
 }
@@ -46,7 +47,7 @@ export function observe(view: ViewFacts, before: ViewMemory, facts: Facts): View
     finishedAt: since(view.isFinished, before.finishedAt, facts.now),
     firstVisibleAt: before.firstVisibleAt ?? visibleSince,
     wasRead: before.wasRead || (visibleSince !== undefined && facts.now - visibleSince >= READ_MS),
-    requestedAt: view.isExpected ? facts.now : since(isRequested(view), before.requestedAt, facts.now),
+    awaitedAt: view.isExpected ? facts.now : since(isAwaited(view), before.awaitedAt, facts.now),
     isAcked: before.isAcked,
     isUnlocked: before.isUnlocked && view.presence === "visible",
   };

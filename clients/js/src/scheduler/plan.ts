@@ -4,9 +4,6 @@
 import type { ViewId } from "./facts.ts";
 import type { Memory } from "./memory.ts";
 
-/** Why a view cannot be shown now: it waits for its page, target or delay, for the app's `when`, or for its turn. */
-export type DeferReason = "no_place" | "held_back" | "no_turn";
-
 /** Opens a view. If the server must grant its turn first, skip the rest of the plan and ask again with `awaitsGrant`. */
 export interface Open {
   readonly type: "open";
@@ -28,7 +25,7 @@ export type Action =
   /** Enables the controls of an urgent view. Such a view is locked each time it opens. */
   | { readonly type: "unlock"; readonly id: ViewId }
   /** Frees the delivery's group and the global cap. */
-  | { readonly type: "defer"; readonly id: ViewId; readonly reason: DeferReason };
+  | { readonly type: "defer"; readonly id: ViewId };
 
 export interface Plan {
   /** To be applied in order. */

@@ -136,7 +136,7 @@ function deferUnready(pass: Pass): void {
     if (pass.facts.isVisible) askAgainIn(pass, view.delayLeftMs);
     const keepsTurn = (view.wasSeen || view.isResumed) && pass.facts.layout === "slots";
     if (keepsTurn && !hasLasted(pass, view.notReadySince, DEFER_AFTER_MS)) continue;
-    pass.actions.push({ type: "defer", id: view.id, reason: view.isAllowed ? "no_place" : "held_back" });
+    pass.actions.push({ type: "defer", id: view.id });
   }
 }
 
@@ -157,7 +157,7 @@ function openReady(pass: Pass): void {
     } else if (view.usesCap && !hasCounted(view)) {
       // On a page, a dialog or typing ends soon, so the view keeps the cap meanwhile.
       const mayWaitLong = !room || !facts.isVisible || facts.layout === "single";
-      if (mayWaitLong) pass.actions.push({ type: "defer", id: view.id, reason: "no_turn" });
+      if (mayWaitLong) pass.actions.push({ type: "defer", id: view.id });
     }
   }
 }

@@ -5,39 +5,20 @@ import type { Facts } from "./facts.ts";
 import { isUsedUp, type View } from "./memory.ts";
 import { isAwaited, isRequested } from "./readiness.ts";
 
-/** The groups in which views take turns, first to last. */
-const GROUPS = ["urgent", "requested", "urgent_before_request", "test", "urgent_and_read", "ordinary"] as const;
-
-type Group = (typeof GROUPS)[number];
-
 /** A message that has settled stays until the user closes it, so it must not hold its slot against everything. */
 const isSettledAndRead = (view: View): boolean => isUsedUp(view) && !!view.wasRead;
 
-/** Whether the user has seen the view, and has then asked for another one. */
-function wasPassedOver({ firstVisibleAt = Infinity }: View, views: readonly View[]): boolean {
-  return views.some(({ source, requestedAt = -Infinity }) => source === "delivery" && requestedAt > firstVisibleAt);
-}
-
-function groupOf(view: View, views: readonly View[]): Group {
-  if (view.isUrgent && isSettledAndRead(view)) return "urgent_and_read";
-  if (view.isUrgent) return wasPassedOver(view, views) ? "urgent_before_request" : "urgent";
-  if (isRequested(view)) return "requested";
-  return view.isTest ? "test" : "ordinary";
-}
-
-function sortGroup(group: Group, views: View[]): View[] {
-  if (group === "requested") return views.sort((one, other) => (other.requestRank ?? 0) - (one.requestRank ?? 0));
-  if (group === "test") return views.reverse();
-  return views.sort((one, other) => other.priority - one.priority);
-}
-
-/** Sorts views that are in offer order. Of the requests and tests the latest goes first, and of the others the earliest. */
+/** Sorts views that are in offer order: urgent ones, the latest request, the latest test, and the others by priority. */
 export function inTurn(views: readonly View[]): View[] {
-  const groups = views.map((view) => groupOf(view, views));
-  return GROUPS.flatMap((group) => {
-    const members = views.filter((_, index) => groups[index] === group);
-    return sortGroup(group, members);
-  });
+  const urgent = views.filter((view) => view.isUrgent);
+  const others = views.filter((view) => !view.isUrgent);
+  return [
+    ...urgent.filter((view) => !isSettledAndRead(view)),
+    ...urgent.filter(isSettledAndRead),
+    ...others.filter(isRequested).sort((one, other) => (other.requestRank ?? 0) - (one.requestRank ?? 0)),
+    ...others.filter((view) => view.isTest && !isRequested(view)).reverse(),
+    ...others.filter((view) => !isAwaited(view)).sort((one, other) => other.priority - one.priority),
+  ];
 }
 
 /** The views in the result of {@link inTurn}, and the facts about the screen. */
@@ -51,13 +32,20 @@ function covers(view: View, other: View, { facts }: Turns): boolean {
   return facts.layout === "single" || view.slot === "center" || view.slot === other.slot;
 }
 
+/** Whether `view`, which is not urgent, was asked for after the user had seen `urgent`. It then goes first. */
+function overtakes(view: View, urgent: View): boolean {
+  const isLater = (view.awaitedAt ?? -Infinity) > (urgent.firstVisibleAt ?? Infinity);
+  return isLater && view.source === "delivery" && (isRequested(view) || isSettledAndRead(urgent));
+}
+
 /** Whether `view` takes the screen from `other` if both need it. */
 function outranks(view: View, other: View, { order, facts }: Turns): boolean {
   // On a phone, a thank-you message stays until the user closes it.
   if (facts.layout === "single" && other.isFinished) return isRequested(view) || view.isUrgent;
-  if (order.indexOf(view) > order.indexOf(other)) return false;
   if (view.isUrgent && other.isUrgent) return isSettledAndRead(other) && !isSettledAndRead(view);
-  if (view.isUrgent) return true;
+  if (view.isUrgent) return !overtakes(other, view);
+  if (other.isUrgent) return overtakes(view, other);
+  if (order.indexOf(view) > order.indexOf(other)) return false;
   if (view.kind === "checklist" && other.kind !== "checklist") return false;
   if (isAwaited(view)) return true;
   if (view.priority <= other.priority) return false;

@@ -1,0 +1,222 @@
+/**
+ * The scheduler's rules for a page with several slots. tests/conformance/screen-scenarios.json has those for a phone.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Facts, Kind, Slot, ViewFacts } from "../src/scheduler/facts.ts";
+import { NO_MEMORY } from "../src/scheduler/memory.ts";
+import { schedule } from "../src/scheduler/schedule.ts";
+
+const SLOTS: Record<Kind, Slot> = { banner: "top", toast: "corner", modal: "center", survey: "corner", tour: "center", checklist: "checklist" };
+const URGENT = { isUrgent: true, priority: 100 };
+
+type Changeable<T> = { -readonly [Name in keyof T]: T[Name] };
+
+/** A page that applies every plan. It calls the scheduler only after a change, and when the scheduler has asked for it. */
+class Page {
+  readonly facts: Changeable<Omit<Facts, "views">> = {
+    ...{ now: 0, layout: "slots", isConnected: true, freshness: "confirmed", isSignedOut: false, isVisible: true },
+    ...{ isTyping: false, lastKeyAt: -Infinity, lastTapAt: -Infinity },
+  };
+  private readonly views = new Map<string, Changeable<ViewFacts>>();
+  private readonly names: string[] = [];
+  private memory = NO_MEMORY;
+  private askAt = Infinity;
+  /** The actions other than `open` and `hide`, such as "ack tip". */
+  readonly log: string[] = [];
+
+  get screen(): string[] {
+    return [...this.views].filter(([, view]) => view.presence === "visible").map(([name]) => name);
+  }
+
+  add(name: string, kind: Kind, facts: Partial<ViewFacts> = {}): this {
+    const settlesWhenShown = kind !== "survey" && kind !== "tour";
+    this.views.set(name, {
+      ...{ id: this.names.push(name) - 1, source: "delivery", kind, slot: SLOTS[kind], priority: 0, requestRank: undefined },
+      ...{ isUrgent: false, isTest: false, usesCap: false, settlesWhenShown, isSettled: false, isResumed: false, isBegun: false },
+      ...{ delayLeftMs: 0, endsInMs: Infinity, ttlLeftMs: Infinity, opensWithinMs: Infinity },
+      ...{ presence: "closed", wasSeen: false, isFinished: false, isAllowed: true, hasPlace: true, isBlocked: false },
+      ...{ awaitsGrant: false, isExpected: false, hasFocus: false, hasPointer: false, wasActedOn: false },
+      ...facts,
+    });
+    return this.run();
+  }
+
+  change(name: string, facts: Partial<ViewFacts>): this {
+    Object.assign(this.views.get(name) as object, facts);
+    return this.run();
+  }
+
+  set(facts: Partial<Facts>): this {
+    Object.assign(this.facts, facts);
+    return this.run();
+  }
+
+  remove(name: string): this {
+    this.views.delete(name);
+    return this.run();
+  }
+
+  wait(ms: number): this {
+    const end = this.facts.now + ms;
+    while (this.facts.now < end) {
+      const stepMs = Math.min(this.askAt, end) - this.facts.now;
+      this.facts.now += stepMs;
+      for (const view of this.views.values()) {
+        view.ttlLeftMs -= stepMs;
+        view.opensWithinMs -= stepMs;
+      }
+      if (this.facts.now === this.askAt) this.run();
+    }
+    return this;
+  }
+
+  private run(): this {
+    const plan = schedule({ ...this.facts, views: [...this.views.values()] }, this.memory);
+    this.memory = plan.memory;
+    this.askAt = this.facts.now + plan.askAgainInMs;
+    const update = (id: number, facts: Partial<ViewFacts>) => Object.assign(this.views.get(this.names[id] as string) as object, facts);
+    for (const action of plan.actions) {
+      const name = this.names[action.id] as string;
+      if (action.type === "open") {
+        for (const id of action.hides) update(id, { presence: "closed" });
+        for (const id of action.closes) this.views.delete(this.names[id] as string);
+        update(action.id, { presence: "visible", wasSeen: true });
+      } else if (action.type === "hide") update(action.id, { presence: "closed" });
+      else this.log.push(`${action.type} ${name}`);
+      if (action.type === "close") this.views.delete(name);
+    }
+    return plan.actions.some(({ type }) => type === "open") ? this.run() : this;
+  }
+}
+
+test("each slot has one view, and nothing opens beside a centered one", () => {
+  const page = new Page().add("news", "banner").add("nps", "survey").add("tip", "toast").add("offer", "modal").add("start", "checklist");
+  assert.deepEqual(page.screen, ["news", "nps", "offer"]);
+  assert.deepEqual(page.remove("nps").screen, ["news", "offer"]);
+  assert.deepEqual(page.remove("offer").screen, ["news", "tip", "start"]);
+});
+
+test("a view that awaits its grant leaves its slot to the next", () => {
+  assert.deepEqual(new Page().add("one", "survey", { awaitsGrant: true }).add("two", "survey").screen, ["two"]);
+});
+
+test("a new view without its page is deferred immediately, and one in progress after two seconds", () => {
+  assert.deepEqual(new Page().add("nps", "survey", { hasPlace: false }).log, ["defer nps"]);
+  const page = new Page().add("nps", "survey").change("nps", { hasPlace: false }).wait(1999);
+  assert.deepEqual(page.log, ["ack nps"]);
+  assert.deepEqual(page.wait(1).log, ["ack nps", "defer nps"]);
+});
+
+test("a new view frees the cap while it waits for its slot, but not for a dialog", () => {
+  assert.deepEqual(new Page().add("tip", "toast", { usesCap: true, isBlocked: true }).log, []);
+  assert.deepEqual(new Page().add("one", "toast").add("two", "toast", { usesCap: true }).log, ["defer two"]);
+});
+
+test("a thank-you message makes room after five seconds", () => {
+  const page = new Page().add("nps", "survey").add("tip", "toast").change("nps", { isFinished: true });
+  assert.deepEqual(page.wait(4999).screen, ["nps"]);
+  assert.deepEqual(page.wait(1).screen, ["tip"]);
+});
+
+test("S2: a message is acked after one continuous second, or before an action", () => {
+  for (const interrupt of [
+    (page: Page) => page.set({ isVisible: false }).wait(5000).set({ isVisible: true }),
+    (page: Page) => page.change("tip", { presence: "covered" }).wait(5000).change("tip", { presence: "visible" }),
+    (page: Page) => page.change("tip", { hasPlace: false }).change("tip", { hasPlace: true }),
+  ]) {
+    const page = interrupt(new Page().add("tip", "toast").wait(999)).wait(999);
+    assert.deepEqual(page.log, []);
+    assert.deepEqual(page.wait(9000).log, ["ack tip"]);
+  }
+  assert.deepEqual(new Page().add("tip", "toast").change("tip", { wasActedOn: true }).log, ["ack tip"]);
+  assert.deepEqual(new Page().add("pay", "modal", { settlesWhenShown: false }).log, ["ack pay"]);
+  assert.deepEqual(new Page().add("nps", "survey", { settlesWhenShown: true }).wait(5000).log, []);
+});
+
+test("S3: after a sleep, only a view that the user has begun opens before the confirmation", () => {
+  const page = new Page().add("seen", "survey", { slot: "top" }).add("begun", "survey", { isBegun: true });
+  page.add("new", "toast", { slot: "bottom", hasPlace: false });
+  for (const name of ["seen", "begun"]) page.change(name, { hasPlace: false });
+  page.set({ freshness: "slept" });
+  for (const name of ["seen", "begun", "new"]) page.change(name, { hasPlace: true });
+  assert.deepEqual(page.screen, ["begun"]);
+  assert.deepEqual(page.set({ freshness: "confirmed" }).screen, ["seen", "begun", "new"]);
+});
+
+test("S3: an open urgent view waits after a sleep, but not after an app switch", () => {
+  const page = new Page().add("news", "banner").add("pay", "modal", URGENT);
+  assert.deepEqual(page.set({ freshness: "returned" }).screen, ["news", "pay"]);
+  assert.deepEqual(page.set({ freshness: "slept" }).screen, ["news"]);
+  assert.deepEqual(page.set({ freshness: "confirmed" }).screen, ["news", "pay"]);
+});
+
+test("S3: a sign-out removes notices", () => {
+  assert.deepEqual(new Page().add("code", "toast", { source: "notice" }).set({ isSignedOut: true }).screen, []);
+});
+
+test("S4: an urgent view opens over any other view and while the user types, and the other view returns", () => {
+  for (const other of [{}, { requestRank: 1 }, { isTest: true }, { hasFocus: true }, { priority: 100 }]) {
+    for (const kind of ["tour", "modal", "survey"] as const) {
+      for (const urgentKind of ["toast", "modal"] as const) {
+        const page = new Page().add("other", kind, other).set({ isTyping: true }).add("urgent", urgentKind, URGENT).wait(60_000);
+        assert.deepEqual(page.screen, kind === "survey" && urgentKind === "modal" ? ["other", "urgent"] : ["urgent"]);
+        assert.deepEqual(page.remove("urgent").screen, ["other"]);
+      }
+    }
+  }
+});
+
+test("S4: an urgent view still needs its page, its delay, the app's permission and its grant", () => {
+  for (const obstacle of [{ hasPlace: false }, { delayLeftMs: 1000 }, { isAllowed: false }, { awaitsGrant: true }]) {
+    assert.deepEqual(new Page().add("tour", "tour").add("pay", "modal", { ...URGENT, ...obstacle }).screen, ["tour"]);
+  }
+});
+
+test("S4: an urgent view waits for another until that has settled and was read", () => {
+  const prompts = new Page().add("one", "modal", { ...URGENT, settlesWhenShown: false }).add("two", "modal", URGENT);
+  assert.deepEqual(prompts.wait(60_000).screen, ["one"]);
+  const codes = new Page().add("one", "toast", URGENT).add("two", "toast", URGENT);
+  assert.deepEqual(codes.wait(4999).screen, ["one"]);
+  assert.deepEqual(codes.wait(60_000).screen, ["two"]);
+});
+
+test("S4: a request displaces an urgent view that the user has seen", () => {
+  const page = new Page().add("pay", "toast", { ...URGENT, settlesWhenShown: false }).wait(100).add("help", "survey", { requestRank: 1 });
+  assert.deepEqual(page.wait(10_000).screen, ["help"]);
+  assert.deepEqual(page.remove("help").screen, ["pay"]);
+});
+
+test("S4: keys keep an urgent view locked, and taps do for five seconds", () => {
+  const unlockedAt = (input: "lastKeyAt" | "lastTapAt" | "none"): number => {
+    const page = new Page().add("pay", "modal", URGENT);
+    while (!page.log.includes("unlock pay")) {
+      if (input !== "none" && page.facts.now <= 20_000) page.set({ [input]: page.facts.now });
+      page.wait(500);
+    }
+    return page.facts.now;
+  };
+  assert.deepEqual([unlockedAt("none"), unlockedAt("lastTapAt"), unlockedAt("lastKeyAt")], [1000, 5000, 21_000]);
+});
+
+test("S4: a settled toast makes room after five seconds, unless the user is at it", () => {
+  const screenAfter = (ms: number, toast: Partial<ViewFacts>, priority = 1) =>
+    new Page().add("tip", "toast", toast).add("nps", "survey", { priority }).wait(ms).screen;
+  assert.deepEqual([screenAfter(4999, {}), screenAfter(5000, {}), screenAfter(60_000, {}, 0)], [["tip"], ["nps"], ["tip"]]);
+  for (const toast of [{ hasFocus: true }, { hasPointer: true }, { settlesWhenShown: false }]) {
+    assert.deepEqual(screenAfter(60_000, toast), ["tip"]);
+  }
+  assert.deepEqual(new Page().add("tip", "toast").add("nps", "survey", { priority: 1 }).wait(5000).remove("nps").screen, ["tip"]);
+});
+
+test("S5: a ttl removes every view that the user has not begun", () => {
+  const page = new Page().add("code", "banner", { ttlLeftMs: 5000 }).add("nps", "survey", { ttlLeftMs: 5000, isBegun: true });
+  assert.deepEqual(page.set({ isConnected: false }).wait(4999).screen, ["code", "nps"]);
+  assert.deepEqual(page.wait(1).screen, ["nps"]);
+});
+
+test("S5: the end of its lifetime stops a new view, but not one on screen", () => {
+  const page = new Page().add("one", "survey", { opensWithinMs: 5000 }).add("two", "survey", { opensWithinMs: 5000 });
+  assert.deepEqual(page.wait(6000).screen, ["one"]);
+  assert.deepEqual(page.remove("one").screen, []);
+});
