@@ -1,4 +1,5 @@
-//! Checks the choice of stages in `.ci/run changed`, and the Rust version of the hosted workflows.
+//! Checks the choice of stages in `.ci/run changed`, the detection of installed tools, and the Rust version of the
+//! hosted workflows.
 
 use std::process::Command;
 
@@ -24,6 +25,19 @@ fn changed_paths_select_their_stages() {
     ] {
         assert_eq!(checks_for(paths), expected, "{paths:?}");
     }
+}
+
+/// The hosted cache restores the folders under `target/` without their files.
+#[test]
+fn emptied_conda_folder_is_not_an_installation() {
+    let target = tempfile::tempdir().expect("a temporary directory");
+    std::fs::create_dir_all(target.path().join("nodejs-22/bin")).expect("the folders are created");
+    // Without a PATH, the installation stops at its first step.
+    let script = "source .ci/common && PATH=/nonexistent use_conda nodejs=22";
+    let mut bash = Command::new("bash");
+    let output = bash.args(["-c", script]).env("CARGO_TARGET_DIR", target.path()).current_dir(root()).output().expect("bash runs");
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(!output.status.success() && errors.contains("micromamba is missing"), "no installation was attempted: {errors}");
 }
 
 #[test]

@@ -127,7 +127,9 @@ fn unpack(packed: &Path, name: &str) -> PathBuf {
 /// Builds a commit as `tests/released/README.md` describes. The worktree is cached in the target folder.
 fn build(commit: &str) -> PathBuf {
     let worktree = folder().join(format!("worktree-{commit}"));
-    if !worktree.exists() {
+    // A build cache can keep the worktree's folders without their files.
+    if !worktree.join(".git").exists() {
+        succeeds(Command::new("rm").arg("-rf").arg(&worktree));
         let root = env!("CARGO_MANIFEST_DIR");
         // `--force` is needed if Git still lists a worktree that was deleted with the target folder.
         succeeds(Command::new("git").args(["-C", root, "worktree", "add", "--detach", "--force"]).arg(&worktree).arg(commit));
