@@ -14,6 +14,7 @@ const RELEASES = {
   "0.4.0": "7caf48e",
   "0.5.0": "5274d2f",
   "0.6.0": "df277f4",
+  "0.7.0": "9293ea4",
 };
 
 /** Launches or edits a survey with one text question per letter, and waits until these pages have it. */
