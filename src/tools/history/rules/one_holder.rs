@@ -7,13 +7,16 @@
 //!
 //! A lease is measured in ledger time, so a clock jump may end the lease of a *lost* connection early. For a live
 //! connection on a node that cannot reach the owner, the lease is measured in real time regardless of clocks (G6).
+//!
+//! If the nodes' clocks are apart, ledger time also steps forward without a jump, whenever a later clock becomes the
+//! median. A lost connection's lease may then end early by a small step, but must still be complete in ledger time.
 
 use super::requests::has_requested;
 use crate::tools::history::Violation;
 use crate::tools::history::connection::Connection;
 use crate::tools::history::facts::{Delivery, Facts};
 use crate::tools::history::order::Highest;
-use crate::tools::history::record::{Clocks, Entry, Event, Fault, Key, Leave, Session, Targets};
+use crate::tools::history::record::{Clocks, Entry, Event, Fault, Key, Leave, Run, Session, Targets};
 
 /// Tolerance for wall clocks that are read with millisecond precision.
 const ROUNDING_US: u64 = 2_000;
@@ -23,6 +26,12 @@ const IN_FLIGHT_US: u64 = 500_000;
 
 /// Maximum time for a broken link to recover and for the edge to report its connections again.
 const RECOVERY_US: u64 = 1_000_000;
+
+/// The largest forward step of ledger time that an owner accepts without restarting the leases.
+const CLOCK_STEP_MAX_US: u64 = 500_000;
+
+/// The lowest rate of ledger time, in percent of real time. It applies while ledger time is ahead of the clocks.
+const LEDGER_RATE_MIN_PERCENT: u64 = 90;
 
 /// An offer as the client received it.
 #[derive(Clone, Copy, Debug)]
@@ -161,7 +170,28 @@ impl Move<'_, '_> {
         let ledger = self.stamps.before(order, t).unwrap_or(self.old.at);
         let has_leapt =
             !self.clocks_agree() && self.facts.faults.has_jumps() && self.new.at >= ledger.saturating_add(self.facts.run.lease_ms);
-        has_leapt || self.lease_over(t)
+        has_leapt || self.lease_over(t) || self.lease_over_by_clock_step(t)
+    }
+
+    /// Returns whether a lease that began at `t` is over in ledger time, and lacks at most one clock step in real time.
+    fn lease_over_by_clock_step(&self, t: u64) -> bool {
+        let Run { clocks, lease_ms, .. } = self.facts.run;
+        let real_end = t.saturating_add(lease_ms.saturating_mul(1_000));
+        clocks == Clocks::Apart
+            && self.before_new(real_end.saturating_sub(CLOCK_STEP_MAX_US))
+            && self.earliest_ledger_time(t).is_some_and(|start| start.saturating_add(lease_ms) <= self.new.at)
+    }
+
+    /// Returns a lower bound of the user's ledger time at `t`, from the last offer or confirm that was received by then.
+    fn earliest_ledger_time(&self, t: u64) -> Option<u64> {
+        let count = self.facts.entries.partition_point(|entry| entry.t <= t);
+        self.facts.entries[..count].iter().rev().find_map(|entry| match &entry.what {
+            Event::Offer { key, at, .. } | Event::Confirm { key, at, .. } if key.user == self.key.user => {
+                let passed_ms = t.saturating_sub(entry.t) / 1_000;
+                Some(at.saturating_add(passed_ms * LEDGER_RATE_MIN_PERCENT / 100))
+            }
+            _ => None,
+        })
     }
 
     fn in_flight(&self, t: u64) -> bool {

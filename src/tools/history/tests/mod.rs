@@ -1,10 +1,12 @@
 //! Tests of the checker on synthetic histories.
 
 mod cap;
+mod clock_steps;
 mod documented;
 mod large;
 mod unusual;
 mod planted;
+mod posted;
 mod requests;
 mod responses;
 pub(super) mod samples;
