@@ -174,6 +174,7 @@ impl Session {
             AttachRefused::Overloaded => limited("user_queue", too_many_pending()),
             AttachRefused::Replaced => Ending::bye(bye(CloseReason::Replaced)),
             AttachRefused::Merged => Ending::bye(bye(CloseReason::Merged)),
+            // Clients also look for "signed out" in this message.
             AttachRefused::SignedOut => Ending::refused(&Rejection::new(
                 Code::Unauthorized,
                 "the user signed out after this token was issued; hint: get a new token",
@@ -301,6 +302,7 @@ fn count_response(response: &AckResponse) {
     counter!(names::ACKS_TOTAL, "result" => result).increment(1);
 }
 
+/// The words "signed out" and "forgotten" are part of the protocol. Clients delete drafts if a reason has one.
 fn bye(reason: CloseReason) -> Bye {
     match reason {
         CloseReason::Replaced => Bye { code: Code::Replaced, reason: "replaced by another connection from this device", after_ms: 0 },
@@ -308,7 +310,6 @@ fn bye(reason: CloseReason) -> Bye {
         CloseReason::Merged => {
             Bye { code: Code::Merged, reason: "the user was merged into another ID; hint: get a token for that ID", after_ms: 0 }
         }
-        // Released JavaScript clients recognise an erased user by the word "forgotten". Do not change it.
         CloseReason::Forgotten => Bye { code: Code::Forbidden, reason: "the user was forgotten", after_ms: 0 },
     }
 }

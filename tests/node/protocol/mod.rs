@@ -1,5 +1,6 @@
 //! The client protocol: invalid input, forged tokens, floods, slow readers, event streams, token renewal and draining.
 
+mod bye_reasons;
 mod connect_rate;
 mod draining;
 mod frames;

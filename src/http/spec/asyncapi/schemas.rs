@@ -282,7 +282,11 @@ fn error() -> Value {
 fn bye() -> Value {
     let fields = json!({
         "code": reference("ClientCode"),
-        "reason": {"type": "string", "description": "Human-readable reason."},
+        "reason": {
+            "type": "string",
+            "description": "Human-readable reason. It contains `signed out` if the user was signed out, and `forgotten` if the user \
+                was erased. Clients may rely on these words, for example to delete drafts. The rest of the text can change.",
+        },
         "reconnect": {"type": "boolean", "description": "Whether the client should reconnect."},
         "after_ms": {"type": "integer", "minimum": 0, "description": "Minimum delay before reconnecting."},
     });
