@@ -3,6 +3,7 @@
 use actix_web::http::header::{CACHE_CONTROL, ETAG};
 use actix_web::{HttpRequest, HttpResponse, web};
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 use utoipa::ToSchema;
 use utoipa::openapi::schema::{ArrayBuilder, ObjectBuilder, Type};
 
@@ -35,8 +36,7 @@ pub(crate) struct TopicsBody {
 
 /// A response has a topic if one of its text answers contains one of the keywords. Letter case is ignored, and accents
 /// must match.
-// Also the form in the note.
-#[derive(Serialize, Deserialize, ToSchema)]
+#[derive(Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Topic)]
 struct TopicBody {
@@ -45,8 +45,37 @@ struct TopicBody {
     name: String,
     #[schema(schema_with = keywords_schema, required = true)]
     keywords: Vec<String>,
-    #[serde(rename = "match", default, skip_serializing_if = "Option::is_none")]
+    #[serde(rename = "match", skip_serializing_if = "Option::is_none")]
     rule: Option<KeywordRule>,
+}
+
+impl From<Topic> for TopicBody {
+    fn from(topic: Topic) -> TopicBody {
+        TopicBody { name: topic.name, keywords: topic.keywords, rule: topic.matches_words.then_some(KeywordRule::Words) }
+    }
+}
+
+/// A topic in the note. It accepts unknown fields, so that a node can read the topics that a newer node saved.
+///
+/// Nodes of 0.7.0 reject unknown fields. A new field therefore needs a version gate while a cluster can include them.
+#[derive(Serialize, Deserialize)]
+struct StoredTopic {
+    name: String,
+    keywords: Vec<String>,
+    #[serde(rename = "match", skip_serializing_if = "Option::is_none")]
+    rule: Option<KeywordRule>,
+}
+
+impl From<Topic> for StoredTopic {
+    fn from(topic: Topic) -> StoredTopic {
+        StoredTopic { name: topic.name, keywords: topic.keywords, rule: topic.matches_words.then_some(KeywordRule::Words) }
+    }
+}
+
+impl From<StoredTopic> for Topic {
+    fn from(stored: StoredTopic) -> Topic {
+        Topic { name: stored.name, keywords: stored.keywords, matches_words: stored.rule == Some(KeywordRule::Words) }
+    }
 }
 
 /// With `words`, a Latin, Greek or Cyrillic keyword must start a word, and one of up to three letters must be the whole
@@ -58,9 +87,10 @@ enum KeywordRule {
     Words,
 }
 
-fn to_bodies(topics: Vec<Topic>) -> Vec<TopicBody> {
-    let body = |Topic { name, keywords, matches_words }| TopicBody { name, keywords, rule: matches_words.then_some(KeywordRule::Words) };
-    topics.into_iter().map(body).collect()
+/// Returns the content of the note. An empty list has none, which frees the note.
+fn to_note(topics: &[Topic]) -> Option<Value> {
+    let stored: Vec<StoredTopic> = topics.iter().cloned().map(StoredTopic::from).collect();
+    (!stored.is_empty()).then(|| json!(stored))
 }
 
 /// Returns the lowest rule version that applies the topics correctly. Older nodes would match their keywords anywhere.
@@ -113,9 +143,7 @@ pub(crate) async fn put(api: web::Data<Api>, request: HttpRequest, payload: web:
         if stored == topics {
             return Ok(respond(seen, topics));
         }
-        // An empty list frees the note.
-        let value = (!topics.is_empty()).then(|| serde_json::json!(to_bodies(topics.clone())));
-        match notes::write(api.users.as_ref(), NOTE, seen, value).await.map_err(|error| api.unavailable(error))? {
+        match notes::write(api.users.as_ref(), NOTE, seen, to_note(&topics)).await.map_err(|error| api.unavailable(error))? {
             NoteReply::Written(revision) => return Ok(respond(if topics.is_empty() { 0 } else { revision }, topics)),
             NoteReply::Full => return Err(Problem::new(Code::TooMany, FULL)),
             NoteReply::Another(_) => {}
@@ -126,12 +154,34 @@ pub(crate) async fn put(api: web::Data<Api>, request: HttpRequest, payload: web:
 
 /// Returns the revision of the topics, which is 0 while there are none, and the topics.
 pub(super) async fn load(api: &Api) -> Result<(u64, Vec<Topic>), ReadError> {
-    let (revision, bodies): (u64, Vec<TopicBody>) = notes::read(api.read.as_ref(), NOTE).await?;
-    let topic = |TopicBody { name, keywords, rule }| Topic { name, keywords, matches_words: rule == Some(KeywordRule::Words) };
-    Ok((revision, bodies.into_iter().map(topic).collect()))
+    let (revision, stored): (u64, Vec<StoredTopic>) = notes::read(api.read.as_ref(), NOTE).await?;
+    Ok((revision, stored.into_iter().map(Topic::from).collect()))
 }
 
 fn respond(revision: u64, topics: Vec<Topic>) -> HttpResponse {
-    let topics = to_bodies(topics);
+    let topics = topics.into_iter().map(TopicBody::from).collect();
     HttpResponse::Ok().insert_header((ETAG, entity_tag(revision))).insert_header((CACHE_CONTROL, "no-store")).json(TopicsBody { topics })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn topic(name: &str, matches_words: bool) -> Topic {
+        Topic { name: name.to_owned(), keywords: vec!["ai".to_owned()], matches_words }
+    }
+
+    #[test]
+    fn stored_topic_accepts_unknown_fields() {
+        let note = json!({"name": "AI", "keywords": ["ai"], "match": "words", "colour": "blue"});
+        let stored: StoredTopic = serde_json::from_value(note).unwrap();
+        assert_eq!(Topic::from(stored), topic("AI", true));
+    }
+
+    #[test]
+    fn note_has_only_the_fields_that_released_nodes_accept() {
+        let expected = json!([{"name": "Words", "keywords": ["ai"], "match": "words"}, {"name": "Anywhere", "keywords": ["ai"]}]);
+        assert_eq!(to_note(&[topic("Words", true), topic("Anywhere", false)]), Some(expected));
+        assert_eq!(to_note(&[]), None);
+    }
 }
