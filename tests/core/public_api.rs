@@ -709,3 +709,15 @@ assert_paths_exist! {
     ledger::targeting::tags::{TAGS_MAX_BYTES, Tags, TagsError};
     telemetry::names::{RETENTION_LAG_SECONDS};
 }
+
+// The paths that were added up to 9293ea4.
+assert_paths_exist! {
+    cluster::links::admission::{Admission, Candidate, Denial, RejectingPeer};
+    ledger::command::{ImportChange};
+    ledger::model::command::{ImportChange};
+    ledger::model::reply::{ImportReply};
+    ledger::privacy::export::{UserExtras};
+    ledger::reply::{ImportReply};
+    ledger::targeting::lookup::{Contact};
+    ledger::targeting::recorded::{RecordedProperties, RecordedValues};
+}

@@ -46,6 +46,8 @@ class Publisher:
         self.published: dict[str, dict[str, Engagement]] = {}
         # Further paths whose responses are recorded.
         self.reads: list[str] = []
+        # Paths of which only these fields are recorded, because the others differ between runs.
+        self.partial_reads: dict[str, list[str]] = {}
         # By user, the windows of records that a request has superseded.
         self.superseded: dict[str, list[str]] = {}
 
@@ -695,6 +697,91 @@ def topics(node: Node) -> Publisher:
     return to
 
 
+def imports(node: Node) -> Publisher:
+    """Rule version 12: users marked as finished, event properties, word topics, a tour's stops and shared payloads."""
+    node.start()
+    to = Publisher(node)
+    questions = [{"id": "nps", "type": "rating", "score": "nps", "title": "Recommend?"}, {"id": "why", "type": "text", "title": "Why?"}]
+    survey = {"payload": {"kind": "survey", "questions": questions}}
+    stops = [{"title": "Menu", "target": "nav a", "label": "Reports", "side": "right"}, {"title": "Share", "event": "shared"}]
+    tour = {"payload": {"kind": "tour", "record_stops": True, "if_missing": "show", "stops": stops}}
+    all_topics = [{"name": "AI", "match": "words", "keywords": ["ai"]}, {"name": "Mail", "keywords": ["mail"]}]
+
+    def write(method: str, path: str, body: Any) -> Any:
+        response = node.call(method, path, body)
+        assert response.status < 300, response.text
+        return response.json()
+
+    def enrol(user: str, id: str) -> None:
+        write("PATCH", f"/v1/users/{user}/attributes", {"plan": id, "name": user.title()})
+        to.published[user] = {}
+
+    def answer(user: str, id: str, step: int, data: dict[str, Any] | None) -> None:
+        phone = Screen(node, user, "phone")
+        phone.ack(id, step, data=data)
+        phone.close()
+
+    def mark(user: str, days_ago: int) -> None:
+        write("POST", "/v1/campaigns/nps/finished", {"users": [{"user": user, "at": now_ms() - days_ago * 86_400_000}]})
+
+    def mark_users(suffix: str) -> None:
+        """Only `former` and `undone` get the survey, whose window is 90 days. The other marks last beyond a month."""
+        for user, days_ago in (("recent", 10), ("former", 100), ("undone", 10), ("guest", 20)):
+            mark(f"{user}-{suffix}", days_ago)
+        write("POST", "/v1/campaigns/nps/finished", {"users": [f"undone-{suffix}"], "undo": True})
+        write("POST", f"/v1/users/member-{suffix}/merge", {"from": f"guest-{suffix}"})
+        for user in ("recent", "former", "undone", "member"):
+            enrol(f"{user}-{suffix}", "nps")
+
+    def record_properties(suffix: str) -> None:
+        """The properties of `waiting` are not in a response yet. "email" contains both keywords, but not the word "ai"."""
+        for user in (f"praising-{suffix}", f"halfway-{suffix}", f"waiting-{suffix}"):
+            enrol(user, "ticket")
+            properties = {"agent": f"Zoë of {user}", "queue": {"name": "billing"}}
+            write("POST", f"/v1/users/{user}/events", {"event": "closed", "properties": properties})
+        answer(f"praising-{suffix}", "ticket", 2, {"nps": 9, "why": "The AI is good"})
+        answer(f"halfway-{suffix}", "ticket", 1, {"nps": 4, "why": "email again"})
+        # A triggered delivery would expire within a month unless it was shown.
+        answer(f"waiting-{suffix}", "ticket", 0, None)
+
+    def record_stops(suffix: str) -> None:
+        for user, states in ((f"through-{suffix}", ["missing", "seen"]), (f"going-{suffix}", ["seen"])):
+            enrol(user, "tour")
+            answer(user, "tour", len(states), {"$stops": states})
+
+    def publish_in_bulk(suffix: str) -> None:
+        """Five users in two shards share a payload, so a log entry must repeat it. The sixth has another payload."""
+        texts = ["for several users " * 5] * 5 + ["for one user"]
+        engagements = {f"reader-{number}-{suffix}": {"id": "news", "payload": {"text": text}, "window": LONGEST} for number, text in enumerate(texts)}
+        results = write("POST", "/v1/engagements", {"items": [{"user": user, **engagement} for user, engagement in engagements.items()]})["results"]
+        assert all(result["status"] == "queued" for result in results), results
+        to.published |= {user: {"news": engagement} for user, engagement in engagements.items()}
+
+    def fill(suffix: str, topics_count: int) -> None:
+        write("PUT", "/v1/topics", {"topics": all_topics[:topics_count]})
+        mark_users(suffix)
+        record_properties(suffix)
+        record_stops(suffix)
+        publish_in_bulk(suffix)
+
+    put_campaign(node, "nps", engagement={**survey, "window": "90d"}, audience={"match": {"plan": "nps"}})
+    put_campaign(node, "tour", engagement=tour, audience={"match": {"plan": "tour"}})
+    recorded = ["$event.agent", "$event.queue.name"]
+    put_campaign(node, "ticket", engagement=survey, audience={"match": {"plan": "ticket"}}, trigger={"event": "closed"}, record=recorded)
+    fill("in-snapshot", topics_count=1)
+    take_snapshots(node)
+    fill("in-log", topics_count=2)
+    # The users get their campaigns now, so that their windows are part of the sample.
+    for user in to.published:
+        Screen(node, user, "phone").close()
+    completed = quote(json.dumps({"$state": "completed"}))
+    summaries = (f"/v1/campaigns/ticket/summary?{query}" for query in ("by=$topic", "by=$event.agent", f"match={completed}"))
+    to.reads = ["/v1/topics", "/v1/campaigns/ticket/responses?include=topics,name", "/v1/campaigns/tour/summary", *summaries]
+    exported = (user for user in to.published if user.startswith(("recent", "former", "undone", "member", "waiting")))
+    to.partial_reads = {f"/v1/users/{user}/export": ["imported", "event_properties"] for user in exported}
+    return to
+
+
 class Sample:
     """What is made of one sample: its folder here, and one for the nodes that make it."""
 
@@ -723,6 +810,9 @@ class Sample:
         key, secret = to.node.secrets()
         to.until_leases_end()
         reads = {path: to.node.call("GET", path).lines() for path in to.reads}
+        for path, names in to.partial_reads.items():
+            response = to.node.call("GET", path).json()
+            reads[path] = [{name: response[name] for name in names}]
         users = [one_user(to, user, made_until) for user in to.published]
         settings = {key: value for key, value in to.node.settings.items() if key not in SECRETS}
         found = {"made_by": self.version, "stands_until": self.stands_until, "settings": settings, "admin_key": key, "token_secret": secret, "users": users}
@@ -813,6 +903,7 @@ LATER: dict[str, tuple[str, Callable[[Sample], None]]] = {
     "requests": ("7caf48e", lambda sample: one_node(sample, sample.node(FEW_SHARDS), requests)),
     "deletions": ("5274d2f", lambda sample: one_node(sample, sample.node(FEW_SHARDS), deletions)),
     "topics": ("df277f4", lambda sample: one_node(sample, sample.node(FEW_SHARDS), topics)),
+    "imports": ("9293ea4", lambda sample: one_node(sample, sample.node(FEW_SHARDS), imports)),
 }
 
 SAMPLES: dict[str, Callable[[Sample], None]] = {

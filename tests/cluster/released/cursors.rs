@@ -48,6 +48,12 @@ async fn cursors_of_df277f4_survive_an_upgrade() {
     cursors_survive_an_upgrade("df277f4").await;
 }
 
+#[tokio::test]
+#[ignore = "slow"]
+async fn cursors_of_9293ea4_survive_an_upgrade() {
+    cursors_survive_an_upgrade("9293ea4").await;
+}
+
 async fn cursors_survive_an_upgrade(commit: &str) {
     let released = binary::released(commit);
     let mut node = UpgradableNode::start(&released).await;

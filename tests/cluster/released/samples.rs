@@ -127,6 +127,16 @@ async fn data_directories_of_df277f4_open() {
     }
 }
 
+#[tokio::test]
+#[ignore = "slow"]
+async fn data_directories_of_9293ea4_open() {
+    for name in
+        ["log-only", "log-and-snapshot", "states", "campaigns", "targeting", "experiments", "requests", "deletions", "topics", "imports"]
+    {
+        Sample::of(&format!("9293ea4/{name}")).assert_opens().await;
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn cluster_of_1f145af_resumes() {
@@ -167,6 +177,12 @@ async fn cluster_of_5274d2f_resumes() {
 #[ignore = "slow"]
 async fn cluster_of_df277f4_resumes() {
     resume_cluster(Sample::of("df277f4/three-nodes")).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn cluster_of_9293ea4_resumes() {
+    resume_cluster(Sample::of("9293ea4/three-nodes")).await;
 }
 
 async fn resume_cluster(sample: Sample) {
@@ -228,6 +244,12 @@ async fn backup_of_5274d2f_is_restored() {
 #[ignore = "slow"]
 async fn backup_of_df277f4_is_restored() {
     restore_backup(Sample::of("df277f4/backup")).await;
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn backup_of_9293ea4_is_restored() {
+    restore_backup(Sample::of("9293ea4/backup")).await;
 }
 
 async fn restore_backup(sample: Sample) {
