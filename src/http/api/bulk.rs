@@ -38,6 +38,9 @@ const REPEATED_WARNING_BYTES: usize = 1024 * 1024;
 /// publish would have had. The stored items for one user ID are committed in their order, unless an overloaded shard
 /// accepts only some of them at first.
 ///
+/// Each result has its own `warnings`, such as for a publish after a withdrawal. The response's `warnings` are about
+/// the whole request, including a shared `engagement`.
+///
 /// The ledger's limit counts a payload once for each user. If repeats of a payload add up to 1 MiB, `warnings`
 /// recommends a campaign, whose payload is not counted per user.
 #[utoipa::path(

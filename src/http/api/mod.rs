@@ -4,6 +4,7 @@
 //! the response. Start with [`publish`]. The doc comments of handlers and response types appear in `/openapi.json`.
 
 pub mod publish;
+mod publish_warnings;
 pub mod bulk;
 pub(super) mod merge;
 pub mod users;

@@ -8,6 +8,7 @@ use metrics::{counter, histogram};
 use std::sync::Arc;
 use std::time::Instant;
 
+use super::publish_warnings;
 use super::responses::Published;
 use crate::http::middleware::auth::Caller;
 use crate::http::middleware::warnings;
@@ -36,6 +37,9 @@ pub(super) const CAMPAIGN_HINT: &str = "to send one payload to many users, use a
 ///
 /// Idempotent on (user, engagement ID, window). Publishing the same key again changes nothing and returns the state of
 /// the existing delivery, so retries are always safe.
+///
+/// `warnings` reports a publish that does not do what it asks for: a revision of a settled delivery, a revision with
+/// another `not_before`, a publish after a withdrawal, or a `not_before` shortly before the end of the lifetime.
 ///
 /// A `fire_and_forget` publish gets warnings about its payload only from this route, and not from a bulk publish. In a
 /// dry run, `queued` has no `window`.
@@ -128,7 +132,7 @@ impl Publisher<'_> {
         committed: Option<Result<Applied, CallError>>,
         started: Instant,
     ) -> Result<Published, Problem> {
-        let warnings = publish.take_warnings().iter().map(ToString::to_string).collect();
+        let faults = publish.take_warnings();
         let published = match (self.run, publish) {
             (Run::Dry, publish) => self.dry_run(user, publish).await.map_err(|problem| self.mark_dry_run(problem)),
             (Run::Real, Publish::Standard(engagement, _)) => self.respond(user, &engagement, committed).await,
@@ -139,6 +143,7 @@ impl Publisher<'_> {
         if self.run == Run::Real {
             histogram!(PUBLISH_SECONDS).record(clock::monotonic().saturating_duration_since(started));
         }
+        let warnings = faults.iter().map(ToString::to_string).chain(published.warnings).collect();
         Ok(Published { warnings, ..published })
     }
 
@@ -155,7 +160,12 @@ impl Publisher<'_> {
         if let Some(span) = &self.span {
             span.published(&user, &engagement.id, &reply);
         }
-        to_response(user, engagement.id.clone(), reply)
+        self.to_response_with_warnings(user, engagement, reply).await
+    }
+
+    async fn to_response_with_warnings(&self, user: UserId, engagement: &Engagement, reply: PublishReply) -> Result<Published, Problem> {
+        let warnings = publish_warnings::for_reply(self.api, &user, engagement, &reply).await;
+        Ok(Published { warnings, ..to_response(user, engagement.id.clone(), reply)? })
     }
 
     fn count(&self, status: &'static str) {
@@ -175,7 +185,7 @@ impl Publisher<'_> {
                 let reply = self.api.read.try_publish(&self.api.now_known_as(&user).await?, &engagement).await?;
                 let reply = self.resolve_equivalent(&user, &engagement, reply).await;
                 let is_queued = matches!(reply, PublishReply::Queued { .. });
-                let published = to_response(user, engagement.id.clone(), reply)?;
+                let published = self.to_response_with_warnings(user, &engagement, reply).await?;
                 // A window that has not opened yet has no ID.
                 Published { window: published.window.filter(|_| !is_queued), ..published }
             }

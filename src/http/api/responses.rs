@@ -42,8 +42,8 @@ pub struct Published {
     /// `true` for a dry run, in which nothing is written or sent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dry_run: Option<bool>,
-    /// Parts of the payload that the built-in views cannot render, if it has one of their kinds. Warnings do not
-    /// prevent the publish.
+    /// Likely mistakes: parts of the payload that the built-in views cannot render, a publish or revision that has no
+    /// effect, or a schedule that leaves little time. Warnings do not change the status.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
 }

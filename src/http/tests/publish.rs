@@ -46,6 +46,19 @@ async fn committed_publish_returns_201() {
 }
 
 #[actix_web::test]
+async fn committed_revision_succeeds_if_its_start_cannot_be_read() {
+    let node = node();
+    node.read.change(|facts| facts.is_down = true);
+    let updated = PublishReply::Updated { window: window(), state: State::Queued, step: 0, closes_at: LedgerTime(99) };
+    node.users.will_reply(Ok(Reply::Publish(updated)));
+    let request = admin(Method::POST, "/v1/engagements");
+    let body = json!({"items": [{"user": "u1", "id": "nps", "payload": 2, "revision": 2, "not_before": 0}]});
+    let result = send(&node, request.set_json(body)).await.json()["results"][0].take();
+    assert_eq!(result["status"], "updated");
+    assert!(result["warnings"].to_string().contains("could not be checked"), "{result}");
+}
+
+#[actix_web::test]
 async fn duplicate_publish_returns_200_with_existing_state() {
     let node = node();
     node.users.will_reply(Ok(Reply::Publish(PublishReply::Duplicate {

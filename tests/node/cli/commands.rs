@@ -61,6 +61,17 @@ async fn publish_reaches_the_device() {
     assert_eq!((again.code, again.stdout.contains("duplicate")), (0, true), "{}", again.stdout);
 }
 
+#[tokio::test]
+async fn publish_prints_warnings() {
+    let user = fresh("user");
+    let publish = ["publish", "--user", &user, "--id", "x", "--payload", "1"];
+    assert_eq!(against_common(&publish, PUBLISH_KEY).stderr, "");
+    Api::publisher(common()).delete(&format!("/v1/users/{user}/engagements/x")).await.ok(200);
+    let again = against_common(&publish, PUBLISH_KEY);
+    assert_eq!((again.code, again.stdout.starts_with("duplicate")), (0, true), "{}", again.stdout);
+    assert!(again.stderr.contains("warning: `id` belongs to a withdrawn delivery"), "{}", again.stderr);
+}
+
 /// A payload that parsing would change. Field order matters, because the first key may be the default language, and the
 /// number does not fit in a float.
 const VERBATIM_PAYLOAD: &str = r#"{"b":1,"a":123456789012345678901}"#;

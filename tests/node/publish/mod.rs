@@ -1,4 +1,4 @@
-//! Publishing over HTTP: responses, validation, bulk requests, dry runs and notices.
+//! Publishing over HTTP: responses, validation, warnings, bulk requests, dry runs and notices.
 
 mod accepted;
 mod bulk;
@@ -6,3 +6,4 @@ mod dry_run;
 mod ids;
 mod notices;
 mod validation;
+mod warnings;

@@ -54,7 +54,7 @@ pub struct Publish {
     /// How long a dismiss postpones the delivery, up to 366d. If omitted, a dismiss settles the delivery.
     #[schema(pattern = r"^(0|[1-9][0-9]*)(ms|s|m|h|d)$", examples("90s", "24h"))]
     snooze: Option<String>,
-    /// Publishing again with a higher revision replaces the payload of the open delivery.
+    /// Publishing again with a higher revision replaces the payload of the open delivery. Its times stay the same.
     #[schema(minimum = 1, maximum = 9_007_199_254_740_991_i64)]
     revision: Option<i64>,
     /// A user sees only one engagement of a group at a time.

@@ -1,0 +1,135 @@
+//! Warnings for a publish that succeeded, but did not do what it asked for.
+//!
+//! The statuses `duplicate` and `updated` hide such cases, because a retry gets them too. Most warnings follow from the
+//! ledger's reply. Only a revision can need a read.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::http::state::Api;
+use crate::interfaces::ReadError;
+use crate::ledger::model::engagement::{Engagement, Scope};
+use crate::ledger::model::ids::UserId;
+use crate::ledger::model::reply::{PublishReply, State};
+use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::view::DeliveryView;
+use crate::protocol::duration;
+use crate::util::clock;
+
+/// Limit on the reads for one warning. The publish is already committed, so its response must not wait for a failover.
+const READ_TIMEOUT: Duration = Duration::from_secs(1);
+/// A scheduled delivery that can be offered for this long gets no warning.
+const ENOUGH_TIME: Millis = Millis(3_600_000);
+/// Neither does one that can be offered for this share of its lifetime, because that lifetime is short on purpose.
+const ENOUGH_PERCENT: u64 = 10;
+
+const WITHDRAWN: &str = "`id` belongs to a withdrawn delivery, so this publish is not delivered; \
+                         hint: use a new ID, or POST …/reset first";
+const MOVE_HINT: &str = "to move the delivery, POST …/reset and publish it again";
+const REVISE_HINT: &str = "use a new ID, or publish with {\"settle_on\":\"completed\"} to keep a delivery open for revisions";
+
+/// Returns the warnings for a publish that got `reply`.
+pub(super) async fn for_reply(api: &Api, user: &UserId, engagement: &Engagement, reply: &PublishReply) -> Vec<String> {
+    match *reply {
+        PublishReply::Queued { closes_at, .. } => short_schedule(engagement, now(), closes_at).into_iter().collect(),
+        PublishReply::Duplicate { state: State::Withdrawn, .. } => vec![WITHDRAWN.to_owned()],
+        PublishReply::Duplicate { state, .. } => ignored_revision(api, user, engagement, state).await.into_iter().collect(),
+        PublishReply::Updated { state, .. } => {
+            let ignored_start = ignored_start(api, user, engagement, state).await;
+            partial_revision(engagement, state).into_iter().chain(ignored_start).collect()
+        }
+        PublishReply::Different { .. } | PublishReply::Full(_) => Vec::new(),
+    }
+}
+
+fn now() -> LedgerTime {
+    LedgerTime(clock::cluster_ms())
+}
+
+/// Warns if the wait for `not_before` uses up nearly all of a new delivery's lifetime.
+fn short_schedule(engagement: &Engagement, now: LedgerTime, closes_at: LedgerTime) -> Option<String> {
+    let not_before = engagement.not_before.filter(|not_before| *not_before > now)?;
+    let (field, ends_at) = match engagement.ttl {
+        Some(ttl) if now.plus(ttl) < closes_at => ("ttl", now.plus(ttl)),
+        _ => ("window", closes_at),
+    };
+    let time_left = ends_at.since(not_before);
+    let lifetime = ends_at.since(now);
+    if time_left >= ENOUGH_TIME || time_left.0 * 100 >= lifetime.0 * ENOUGH_PERCENT {
+        return None;
+    }
+    Some(format!(
+        "`not_before` leaves only {} to deliver the engagement; hint: the `{field}` starts at the publish, so set a longer one",
+        duration::format(rounded(time_left))
+    ))
+}
+
+/// Rounds to the nearest minute, or to the nearest second below a minute.
+fn rounded(span: Millis) -> Millis {
+    let unit_ms = if span.0 < 60_000 { 1_000 } else { 60_000 };
+    Millis((span.0 + unit_ms / 2) / unit_ms * unit_ms)
+}
+
+/// Warns about a revision that arrived after the delivery had settled.
+async fn ignored_revision(api: &Api, user: &UserId, engagement: &Engagement, state: State) -> Option<String> {
+    // With scope `device`, the state is that of the first device to finish, and the engagement still accepts revisions.
+    let is_open = !state.is_settled() || engagement.scope == Scope::Device && state.is_done();
+    if engagement.revision == 0 || is_open {
+        return None;
+    }
+    // A record has no content to compare if the delivery had a revision. Revision 1 cannot be newer than such a record.
+    if engagement.revision == 1 && bounded(conflicts_with_record(api, user, engagement)).await != Ok(true) {
+        return None;
+    }
+    Some(format!("`revision` {} changed nothing, because the delivery has already settled; hint: {REVISE_HINT}", engagement.revision))
+}
+
+/// Returns whether the settled delivery had no revision, and other content.
+async fn conflicts_with_record(api: &Api, user: &UserId, engagement: &Engagement) -> Result<bool, ReadError> {
+    let unrevised = Arc::new(Engagement { revision: 0, ..engagement.clone() });
+    let reply = api.read.try_publish(&api.now_known_as(user).await?, &unrevised).await?;
+    Ok(matches!(reply, PublishReply::Different { .. }))
+}
+
+/// Warns about an applied revision that some devices do not get. Only scope `device` can be updated in a settled state.
+fn partial_revision(engagement: &Engagement, state: State) -> Option<String> {
+    let revision = engagement.revision;
+    state
+        .is_settled()
+        .then(|| format!("`revision` {revision} does not reach the devices on which the delivery has settled; hint: {REVISE_HINT}"))
+}
+
+/// Warns if an applied revision names another start than the delivery has. Without `not_before`, it names none.
+async fn ignored_start(api: &Api, user: &UserId, engagement: &Engagement, state: State) -> Option<String> {
+    let requested = engagement.not_before?;
+    let stored = if state == State::Queued { bounded(stored_start(api, user, engagement)).await } else { Ok(None) };
+    let Ok(stored) = stored else {
+        return Some(format!("`not_before` could not be checked, and a revision does not change it; hint: {MOVE_HINT}"));
+    };
+    // All past times mean "immediately".
+    let now = now();
+    let stored = stored.unwrap_or(now).max(now);
+    if requested.max(now) == stored {
+        return None;
+    }
+    let start = if stored == now { "is already due".to_owned() } else { format!("still starts at {}", stored.0) };
+    Some(format!("`not_before` is not changed by a revision, so the delivery {start}; hint: {MOVE_HINT}"))
+}
+
+/// Returns the time that a revised delivery waits for, or `None` if it is due.
+async fn stored_start(api: &Api, user: &UserId, engagement: &Engagement) -> Result<Option<LedgerTime>, ReadError> {
+    let mut view = api.read.engagement(user, &engagement.id).await?;
+    if view.is_none() {
+        view = api.read.engagement(&api.now_known_as(user).await?, &engagement.id).await?;
+    }
+    Ok(match view.as_ref().and_then(|view| view.deliveries.last()) {
+        // No device has a delivery yet, and each will start at the revision's time.
+        Some(DeliveryView { scope: Scope::Device, device: None, .. }) => engagement.not_before,
+        Some(DeliveryView { open: Some(open), .. }) => open.waits_until,
+        _ => None,
+    })
+}
+
+async fn bounded<T>(read: impl Future<Output = Result<T, ReadError>>) -> Result<T, ReadError> {
+    tokio::time::timeout(READ_TIMEOUT, read).await.unwrap_or(Err(ReadError))
+}
