@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::answer::{Cluster, ClusterStatus, Deliveries, Outcome, OutcomeDetails, Reader, Timeline, User, Webhook, WithdrawnEnd};
 use super::pieces::{DOWNLOAD_TIMEOUT, Pieces};
-use super::publish::{ManyItem, Publish, Published};
+use super::publish::{BulkPublished, ManyItem, Publish, Published};
 use super::{ApiError, ClientMessage, Credential, Problem, address};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -96,9 +96,19 @@ impl Api {
 
     /// Publishes the same engagement to many users: `POST /v1/engagements`.
     ///
+    /// To get the response's warnings too, use [`Api::publish_to_many_with_warnings`].
+    ///
     /// # Errors
     /// Returns [`ApiError`] if the whole request fails. Each [`ManyItem`] reports its own result.
     pub async fn publish_to_many(&self, users: &[String], engagement: &Publish) -> Result<Vec<ManyItem>, ApiError> {
+        self.publish_to_many_with_warnings(users, engagement).await.map(BulkPublished::without_warnings)
+    }
+
+    /// Like [`Api::publish_to_many`], but also returns the warnings about the request and about each item.
+    ///
+    /// # Errors
+    /// See [`Api::publish_to_many`].
+    pub async fn publish_to_many_with_warnings(&self, users: &[String], engagement: &Publish) -> Result<BulkPublished, ApiError> {
         #[derive(Serialize)]
         struct SharedEngagement<'a> {
             users: &'a [String],
@@ -109,9 +119,19 @@ impl Api {
 
     /// Publishes a batch of user and engagement pairs: `POST /v1/engagements`.
     ///
+    /// To get the response's warnings too, use [`Api::publish_items_with_warnings`].
+    ///
     /// # Errors
     /// See [`Api::publish_to_many`].
     pub async fn publish_items(&self, items: &[(String, Publish)]) -> Result<Vec<ManyItem>, ApiError> {
+        self.publish_items_with_warnings(items).await.map(BulkPublished::without_warnings)
+    }
+
+    /// Like [`Api::publish_items`], but also returns the warnings about the request and about each item.
+    ///
+    /// # Errors
+    /// See [`Api::publish_to_many`].
+    pub async fn publish_items_with_warnings(&self, items: &[(String, Publish)]) -> Result<BulkPublished, ApiError> {
         #[derive(Serialize)]
         struct Items<'a> {
             items: Vec<Item<'a>>,
@@ -125,13 +145,8 @@ impl Api {
         self.many(&Items { items: items.iter().map(|(user, publish)| Item { user, publish }).collect() }).await
     }
 
-    async fn many(&self, body: &impl Serialize) -> Result<Vec<ManyItem>, ApiError> {
-        #[derive(serde::Deserialize)]
-        struct Results {
-            results: Vec<ManyItem>,
-        }
-        let response: Results = self.json(self.request(Method::POST, "/v1/engagements").json(body)).await?;
-        Ok(response.results)
+    async fn many(&self, body: &impl Serialize) -> Result<BulkPublished, ApiError> {
+        self.json(self.request(Method::POST, "/v1/engagements").json(body)).await
     }
 
     /// Returns a page of a user's deliveries in open windows: `GET /v1/users/{user}/engagements`.

@@ -95,7 +95,7 @@ pub enum Published {
         window: String,
         state: String,
         closes_at: u64,
-        /// Parts of the payload that the built-in views cannot render as intended.
+        /// See [`Published::warnings`].
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         warnings: Vec<String>,
     },
@@ -136,7 +136,7 @@ impl Published {
         }
     }
 
-    /// Returns warnings about parts of the payload that the built-in views cannot render as intended.
+    /// Returns likely mistakes, such as a payload that the built-in views cannot render, or a revision without effect.
     #[must_use]
     pub fn warnings(&self) -> &[String] {
         match self {
@@ -144,6 +144,34 @@ impl Published {
             Published::Sent { .. } => &[],
         }
     }
+}
+
+/// The response to a bulk publish.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct BulkPublished {
+    /// One result per item, in order.
+    pub results: Vec<BulkItem>,
+    /// Warnings about the whole request, including a shared engagement.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
+}
+
+impl BulkPublished {
+    pub(super) fn without_warnings(self) -> Vec<ManyItem> {
+        self.results.into_iter().map(|item| item.result).collect()
+    }
+}
+
+/// The result for one item of a bulk publish, with its warnings.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct BulkItem {
+    #[serde(flatten)]
+    pub result: ManyItem,
+    /// Warnings about this item only, such as for a publish after a withdrawal.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 /// The result for one item of a batch request.

@@ -36,6 +36,22 @@ async fn show_on_is_matched_against_the_context() {
 }
 
 #[tokio::test]
+async fn bulk_publish_returns_its_warnings() {
+    let (api, users) = (api(), [fresh("user"), fresh("user")]);
+    let untitled = Publish::new("x", json!({"kind": "toast"}));
+    assert_eq!(api.publish_to_many(&users, &untitled).await.unwrap()[1].status, "queued");
+    api.withdraw(&users[1], "x").await.unwrap();
+
+    let shared = api.publish_to_many_with_warnings(&users, &untitled).await.unwrap();
+    assert_eq!(shared.warnings, ["`engagement.payload.title` or `text` is required"]);
+    assert_eq!((shared.results[0].result.status.as_str(), shared.results[0].warnings.len()), ("duplicate", 0));
+    assert!(shared.results[1].warnings[0].contains("withdrawn"), "{shared:?}");
+
+    let separate = api.publish_items_with_warnings(&[(fresh("user"), untitled)]).await.unwrap();
+    assert_eq!(separate.results[0].warnings, ["`items[0].payload.title` or `text` is required"]);
+}
+
+#[tokio::test]
 async fn offer_and_outcome_have_the_variant() {
     let campaign = Campaign::start(json!({"variants": [{"id": "a", "weight": 1}, {"id": "b", "weight": 1, "payload": 2}]})).await;
     let user = campaign.user().await;
