@@ -58,6 +58,20 @@ async function startProxy(context, node, faults) {
   return proxy;
 }
 
+/** Starts a proxy that redirects every request to the node. */
+async function startRedirectingProxy(context, node, status) {
+  const proxy = { url: "", requestCount: 0 };
+  const server = createServer((request, response) => {
+    proxy.requestCount++;
+    request.resume();
+    response.writeHead(status, { Location: node.url + request.url }).end();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  context.after(() => server.close());
+  proxy.url = `http://127.0.0.1:${server.address().port}`;
+  return proxy;
+}
+
 /** Starts a server that accepts connections and never responds. */
 async function startHungNode(context) {
   const sockets = [];
@@ -159,6 +173,20 @@ for (const language of ["python", "js"]) {
       const proxy = await startProxy(context, node, []);
       await assert.rejects(publish({ url: proxy.url, key: READ_KEY }), { stderr: /failed with 403: .*forbidden/ });
       assert.equal(proxy.requestCount, 1);
+    });
+
+    test("reports a redirect without following it", async (context) => {
+      for (const status of [301, 302, 303, 307, 308]) {
+        const proxy = await startRedirectingProxy(context, node, status);
+        await assert.rejects(publish({ url: proxy.url, user: "max" }), { stderr: new RegExp(`failed with ${status}`) });
+        assert.equal(proxy.requestCount, 1);
+      }
+    });
+
+    test("prints the warning of a bulk item", async () => {
+      assert.equal(await publishOnlyMany([node.url], ["nia", "oli"]), "");
+      await node.api.withdraw("oli", "report-4");
+      assert.match(await publishOnlyMany([node.url], ["nia", "oli"]), /^oli `id` belongs to a withdrawn delivery.+$/);
     });
 
     test("skips a hung node, and does not return to it", async (context) => {
