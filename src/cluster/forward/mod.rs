@@ -40,9 +40,9 @@ const LONGEST_PAUSE: Duration = Duration::from_millis(250);
 const IDS_MAX: usize = 16;
 /// Poll interval for outcomes of shards without a local replica.
 const OUTCOMES_TICK: Duration = Duration::from_millis(250);
-/// Additional time for a page of outcomes to cross a narrow link. The owner still responds within the call's timeout,
-/// and a broken link or a new owner ends the wait.
-const PAGE_TRANSFER_MAX: Duration = Duration::from_secs(60);
+/// Additional time for a large response to cross a narrow link, where it also waits for other large responses. The
+/// owner still responds within the call's timeout, and a broken link or a new owner ends the wait.
+const READ_TRANSFER_MAX: Duration = Duration::from_secs(60);
 
 /// The inputs of [`Router::new`].
 pub struct RouterParts {
@@ -185,7 +185,7 @@ impl Router {
         }
         // Encoded for each attempt, because the encoding may depend on the owner's version.
         let request = (call.build_request)();
-        let deadline = if matches!(request, OwnerRequest::Outcomes { .. }) { deadline + PAGE_TRANSFER_MAX } else { deadline };
+        let deadline = if request.may_be_large_read() { deadline + READ_TRANSFER_MAX } else { deadline };
         let body = format::encode(&Call::new(request, self.parts.timeout));
         (call.extract)(self.send_to_owner(call.shard, owner, body, deadline).await?).ok_or(CallError::Unknown)
     }

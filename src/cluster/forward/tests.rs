@@ -9,7 +9,7 @@ use tokio::runtime::Handle;
 use super::*;
 use crate::cluster::forward::serve::ServeCalls;
 use crate::cluster::testing::{Net, shard_of, until};
-use crate::interfaces::peers::{NodeId, PeerResponder, Serve as _};
+use crate::interfaces::peers::{NodeId, PeerResponder, Serve};
 use crate::interfaces::testing::LoneLedger;
 use crate::ledger::model::command::{Ack, By};
 use crate::ledger::model::engagement::Engagement;
@@ -343,6 +343,44 @@ async fn read_is_retried_on_the_next_owner() {
     tokio::task::yield_now().await;
     nodes[0].owners.now(Some(3));
     assert_eq!(read.await.unwrap(), Ok(None));
+}
+
+/// An owner whose responses spend a fixed time on the link.
+struct DelayedResponses {
+    owner: ServeCalls,
+    delay: Duration,
+}
+
+impl Serve for DelayedResponses {
+    fn told(&self, from: NodeId, body: Bytes) {
+        self.owner.told(from, body);
+    }
+
+    fn asked(&self, from: NodeId, body: Bytes, responder: PeerResponder) {
+        let delay = self.delay;
+        let send_later = move |response| {
+            tokio::spawn(async move {
+                tokio::time::sleep(delay).await;
+                responder.send(response);
+            });
+        };
+        self.owner.asked(from, body, PeerResponder::new(send_later));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_large_reads_outlast_the_timeout() {
+    for (delay, is_in_time) in [(READ_TRANSFER_MAX / 2, true), (READ_TRANSFER_MAX * 2, false)] {
+        let (net, nodes) = nodes(Some(2), 5_000);
+        let owner = ServeCalls::new(nodes[1].local.clone(), nodes[1].local.shards.clone(), Handle::current());
+        net.serve(2, Service::Call, Arc::new(DelayedResponses { owner, delay }));
+        let router = &nodes[0].router;
+        assert_eq!(router.outcomes(ShardId(0), 0, 10).await.is_ok(), is_in_time);
+        assert_eq!(router.export(&user(), 0).await.is_ok(), is_in_time);
+        assert_eq!(router.assignments(ShardId(0), 1, None).await.is_ok(), is_in_time);
+        assert_eq!(router.merged_into(&user()).await, Err(ReadError));
+        assert_eq!(router.call(publish("e")).await, Err(CallError::Unknown));
+    }
 }
 
 #[tokio::test(start_paused = true)]

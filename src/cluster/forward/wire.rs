@@ -88,6 +88,33 @@ impl OwnerRequest {
         }
         OwnerRequest::Commands(commands)
     }
+
+    /// Whether this is a read whose response can be large enough to travel as bulk data.
+    pub fn may_be_large_read(&self) -> bool {
+        match self {
+            OwnerRequest::User(_)
+            | OwnerRequest::Deliveries { .. }
+            | OwnerRequest::Engagement { .. }
+            | OwnerRequest::Outcomes { .. }
+            | OwnerRequest::FeedState(_)
+            | OwnerRequest::Campaigns(..)
+            | OwnerRequest::Merges(_)
+            | OwnerRequest::UsersWith { .. }
+            | OwnerRequest::Past { .. }
+            | OwnerRequest::Responses(..)
+            | OwnerRequest::Export { .. }
+            | OwnerRequest::Targeting(..)
+            | OwnerRequest::Assignments { .. } => true,
+            OwnerRequest::OutcomesBeforeOldest(_)
+            | OwnerRequest::TryPublish { .. }
+            | OwnerRequest::MergedInto(_)
+            | OwnerRequest::Command(_)
+            | OwnerRequest::Commands(_)
+            | OwnerRequest::SharedPayloads(..)
+            | OwnerRequest::ShardCommand(..)
+            | OwnerRequest::Notice { .. } => false,
+        }
+    }
 }
 
 /// The response to a [`OwnerRequest`].
