@@ -18,6 +18,7 @@ import cluster
 from cluster import Node
 
 RELEASE_0_6 = "df277f4"
+RELEASE_0_7 = "9293ea4"
 MEMORY_LIMIT_MIB = 512
 
 
@@ -114,9 +115,9 @@ def join_mixed(options: Options) -> None:
     join_in_turn(options, [released, inputs.current_binary(), released])
 
 
-def large_read(options: Options) -> None:
+def read_through_first(options: Options, binaries: list[Path]) -> None:
     count = 10_000
-    with cluster.create(options.folder, [inputs.current_binary()] * 3) as (network, nodes):
+    with cluster.create(options.folder, binaries) as (network, nodes):
         cluster.start(nodes)
         load.add_outcomes(nodes[0], count)
         cluster.wait_until_balanced(nodes)
@@ -128,6 +129,43 @@ def large_read(options: Options) -> None:
             print(f"  read {len(outcomes)} outcomes in {time.monotonic() - started:.1f} s")
         assert len(outcomes) == count, f"the page has {len(outcomes)} of {count} outcomes"
         assert all(len(outcome["data"]["text"]) == load.ANSWER_BYTES for outcome in outcomes)
+
+
+def large_read(options: Options) -> None:
+    read_through_first(options, [inputs.current_binary()] * 3)
+
+
+def large_read_mixed(options: Options) -> None:
+    read_through_first(options, [inputs.released_binary(RELEASE_0_7), inputs.current_binary(), inputs.current_binary()])
+
+
+def quorum_behind_reads(options: Options) -> None:
+    count = 1_000
+    with cluster.create(options.folder, [inputs.current_binary()] * 3, {"ENGAGE_CLUSTER__SHARDS": "1"}) as (network, nodes), ThreadPoolExecutor() as pool:
+        cluster.start(nodes)
+        load.add_outcomes(nodes[0], count)
+        cluster.wait_until_balanced(nodes)
+        [shard] = nodes[0].call("/v1/cluster")["shards"]
+        [leader] = [node for node in nodes if node.name == shard["leader"]]
+        near, distant = [node for node in nodes if node is not leader]
+        wait_for("the followers to apply the outcomes", lambda: distant.applied_indexes() == leader.applied_indexes())
+        network.set_link(options.link, only_host=distant.number)
+        pages = [pool.submit(distant.call, f"/v1/outcomes?outcome=step,completed&limit={count}") for _ in range(3)]
+        # At 5 Mbit/s, this takes twice a request's timeout.
+        wait_for("the pages to be queued", lambda: leader.queued_bulk_bytes() > 6 * MIB)
+        export = pool.submit(distant.call, "/v1/users/respondent-0/export")
+        for batch in range(4):
+            users = [f"offline-{batch}-{number}" for number in range(8)]
+            load.publish_bulk(leader, {"items": [{"user": user, "id": "backlog", "payload": load.random_text(user, 8192)} for user in users]})
+        assert near.process
+        near.process.kill()
+        near.process.wait()
+        started = time.monotonic()
+        leader.call("/v1/users/ann/engagements", {"id": "after-the-crash", "payload": {}})
+        print(f"  the first write after the crash took {time.monotonic() - started:.1f} s")
+        assert not all(page.done() for page in pages), "the write waited for all pages"
+        assert [len(page.result()["outcomes"]) for page in pages] == [count] * 3
+        assert export.result()["outcomes"], "the export has no outcomes"
 
 
 def peak_memory_mib(node: Node, action: Callable[[], object]) -> int:

@@ -66,6 +66,11 @@ class Node(packaging.Program):
         assert indexes, f"{self.name} reports no applied index: {text}"
         return indexes
 
+    def queued_bulk_bytes(self) -> float:
+        """Returns the bytes that wait in the snapshot lanes of the node's links."""
+        _, text = packaging.get(HTTP_PORT, "/metrics", packaging.Node.KEY, host=self.host)
+        return sum(map(float, re.findall(r'^engage_link_queue_bytes\{.*lane="snapshot".*\} (\S+)', text, re.MULTILINE)))
+
     def sent_snapshots(self) -> list[tuple[int, int]]:
         """Returns the bytes and milliseconds of each shard snapshot that the node has sent."""
         return [(int(size), int(took_ms)) for size, took_ms in re.findall(r'snapshot sent.*shard="?\d.*bytes=(\d+) took_ms=(\d+)', self.said())]

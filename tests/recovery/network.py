@@ -80,11 +80,14 @@ class Network:
         self._devices = {number: add_host(number) for number in range(1, host_count + 1)}
         self._received = multiprocessing.RawArray(ctypes.c_uint64, host_count + 1)
         self._link = multiprocessing.RawArray(ctypes.c_double, 2)
+        self._only_host = multiprocessing.RawValue(ctypes.c_int, 0)
         self.set_link(LOCAL)
         self._process = multiprocessing.get_context("fork").Process(target=self._relay, daemon=True)
         self._process.start()
 
-    def set_link(self, link: Link) -> None:
+    def set_link(self, link: Link, only_host: int = 0) -> None:
+        """Sets the links of all hosts. With `only_host`, the links among the other hosts are local."""
+        self._only_host.value = only_host
         self._link[:] = [link.mbit, link.round_trip_ms]
 
     def received_bytes(self, host: int) -> int:
@@ -100,15 +103,16 @@ class Network:
     def _relay(self) -> None:
         in_flight: list[tuple[float, int, bytes]] = []
         busy_until: dict[tuple[int, int], float] = defaultdict(float)
+        source_host = {device: number for number, device in self._devices.items()}
         while True:
             timeout_s = max(0, in_flight[0][0] - time.monotonic()) if in_flight else None
             readable, _, _ = select.select(self._devices.values(), [], [], timeout_s)
             now = time.monotonic()
-            link = Link(*self._link)
             for source in readable:
                 packet = os.read(source, MTU)
                 is_ipv4 = packet[0] >> 4 == 4
                 target = packet[19]  # The last byte of the destination address.
+                link = Link(*self._link) if self._only_host.value in (0, source_host[source], target) else LOCAL
                 if is_ipv4 and busy_until[source, target] < now + QUEUE_S:
                     sent_at = max(now, busy_until[source, target]) + link.transfer_s(len(packet))
                     busy_until[source, target] = sent_at

@@ -122,6 +122,7 @@ pub struct LinkTuning {
     pub frame_max_bytes: usize,
     pub raft_lane: LaneLimit,
     pub session_lane: LaneLimit,
+    /// Applies separately to the lane's large responses and to its other messages.
     pub snapshot_lane: LaneLimit,
     /// Maximum pending requests per link.
     pub asks_max: usize,

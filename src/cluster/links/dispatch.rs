@@ -14,8 +14,8 @@ use super::rejection::LinkRejection;
 use super::shared::LinkState;
 use crate::interfaces::peers::{Lane, PeerResponder, Serve, Service};
 
-/// A longer response, such as a page of outcomes, would delay the calls and sessions behind it on a narrow link.
-const SESSION_RESPONSE_MAX_BYTES: usize = 64 * 1024;
+/// A longer response, such as a page of outcomes, would delay the messages behind it on a narrow link.
+const SMALL_RESPONSE_MAX_BYTES: usize = 64 * 1024;
 
 /// The handler of each service.
 #[derive(Default)]
@@ -59,7 +59,7 @@ pub fn dispatch(link: &Arc<Link>, shared: &LinkState, message: Incoming) -> Resu
                 serve.asked(link.up.node, body, PeerResponder::new(move |body| reply.send(body)));
             }
         }
-        Kind::Response => link.requests.complete(id, body),
+        Kind::Response | Kind::LargeResponse => link.requests.complete(id, body),
         Kind::NoResponse => link.requests.fail(id),
         Kind::Ping => link.lanes.push_control(Header::bare(Kind::Pong, id)),
         Kind::Pong => link.pong(id),
@@ -84,13 +84,18 @@ struct ReturnPath {
 
 impl ReturnPath {
     fn send(mut self, body: Bytes) {
-        self.is_sent = self.push(Kind::Response, body);
+        // Every release finds a response's request by its ID, on any lane.
+        self.is_sent = if self.lane == Lane::Raft || body.len() <= SMALL_RESPONSE_MAX_BYTES {
+            self.push(self.lane, Kind::Response, body)
+        } else if self.link.version.interleaves_large_responses() {
+            self.push(Lane::Snapshot, Kind::LargeResponse, body)
+        } else {
+            self.push(Lane::Snapshot, Kind::Response, body)
+        };
     }
 
-    fn push(&self, kind: Kind, body: Bytes) -> bool {
-        let is_bulk = self.lane == Lane::Session && body.len() > SESSION_RESPONSE_MAX_BYTES;
-        // Every release finds a response's request by its ID, on any lane.
-        self.link.send(if is_bulk { Lane::Snapshot } else { self.lane }, Outgoing { kind, service: 0, id: self.id, body }).is_ok()
+    fn push(&self, lane: Lane, kind: Kind, body: Bytes) -> bool {
+        self.link.send(lane, Outgoing { kind, service: 0, id: self.id, body }).is_ok()
     }
 }
 
@@ -98,7 +103,7 @@ impl Drop for ReturnPath {
     fn drop(&mut self) {
         // If the lane is too full even for this, the caller times out.
         if !self.is_sent && !self.link.is_ended() {
-            self.push(Kind::NoResponse, Bytes::new());
+            self.push(self.lane, Kind::NoResponse, Bytes::new());
         }
     }
 }

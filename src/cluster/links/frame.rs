@@ -60,11 +60,23 @@ pub enum Kind {
     /// Requests a `MarkAck` with the same ID once everything earlier in the stream has been handled.
     Mark = 8,
     MarkAck = 9,
+    /// A `Response` that other messages on its lane may interrupt. Needs protocol version 13.
+    LargeResponse = 10,
 }
 
 impl Kind {
-    const ALL: [Kind; 9] =
-        [Kind::Message, Kind::Request, Kind::Response, Kind::NoResponse, Kind::Ping, Kind::Pong, Kind::Goodbye, Kind::Mark, Kind::MarkAck];
+    const ALL: [Kind; 10] = [
+        Kind::Message,
+        Kind::Request,
+        Kind::Response,
+        Kind::NoResponse,
+        Kind::Ping,
+        Kind::Pong,
+        Kind::Goodbye,
+        Kind::Mark,
+        Kind::MarkAck,
+        Kind::LargeResponse,
+    ];
 
     fn of(number: u8) -> Option<Kind> {
         Kind::ALL.into_iter().find(|kind| *kind as u8 == number)

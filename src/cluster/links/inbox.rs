@@ -49,14 +49,16 @@ pub struct Inbox<R> {
     /// `start..end` is the unconsumed part of the buffer.
     start: usize,
     end: usize,
+    /// The incomplete message of each lane.
     partials: [Option<Partial>; 3],
+    partial_large_response: Option<Partial>,
     message_max_bytes: usize,
 }
 
 impl<R: AsyncRead + Unpin> Inbox<R> {
     pub fn new(reader: R, message_max_bytes: usize) -> Inbox<R> {
         let buffer = vec![0; BUFFER_BYTES].into_boxed_slice();
-        Inbox { reader, buffer, start: 0, end: 0, partials: [None, None, None], message_max_bytes }
+        Inbox { reader, buffer, start: 0, end: 0, partials: [None, None, None], partial_large_response: None, message_max_bytes }
     }
 
     /// Returns the next message. Updates `last_received_ms` whenever any bytes arrive.
@@ -102,7 +104,10 @@ impl<R: AsyncRead + Unpin> Inbox<R> {
         if is_control && header == Header::bare(header.kind, header.id) {
             return Ok(Some(incoming(header, Bytes::new())));
         }
-        let slot = &mut self.partials[index_of(header.lane)];
+        let slot = match header.kind {
+            Kind::LargeResponse => &mut self.partial_large_response,
+            _ => &mut self.partials[index_of(header.lane)],
+        };
         let arrived_bytes = slot.as_ref().map_or(0, |partial| partial.body.len());
         if arrived_bytes + chunk.len() > self.message_max_bytes {
             return Err(FrameError::TooLong);
@@ -216,6 +221,21 @@ mod tests {
             assert_eq!(bodies, ["", "ab"], "{kind:?}");
             assert!(matches!(error, InboxError::Closed), "{kind:?}: {error}");
         }
+    }
+
+    #[tokio::test]
+    async fn large_response_interleaves_with_its_lane() {
+        let page = Header { kind: Kind::LargeResponse, lane: Lane::Snapshot, service: 0, id: 1, len_bytes: 1, rest: Rest::Follows };
+        let backlog = Header { kind: Kind::Request, service: 1, ..page };
+        let mut wire = Vec::new();
+        page.write(b"a", &mut wire);
+        backlog.write(b"x", &mut wire);
+        page.write(b"b", &mut wire);
+        Header { rest: Rest::None, ..backlog }.write(b"y", &mut wire);
+        Header { rest: Rest::None, ..page }.write(b"c", &mut wire);
+        let (bodies, error, _) = all_of(&wire, 1_000).await;
+        assert_eq!(bodies, ["xy", "abc"]);
+        assert!(matches!(error, InboxError::Closed), "{error}");
     }
 
     #[tokio::test]

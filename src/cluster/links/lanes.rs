@@ -1,8 +1,12 @@
-//! The send queues of one link, one bounded queue per lane, and the scheduling of fragments into writes.
+//! The send queues of one link, and the scheduling of fragments into writes.
 //!
 //! A write holds about 256 KiB and is filled in priority order: control frames, Raft, sessions, snapshots. To prevent
 //! starvation, a lane that was left out of eight writes sends one fragment first. The snapshot lane also waits for its
 //! [`Window`].
+//!
+//! Each lane has a bounded queue. The snapshot lane has a second one for large responses, because a page of outcomes
+//! takes seconds on a narrow link, and a commit may be waiting for the backlog behind it. While both queues have data,
+//! large responses get about one fragment in four.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -11,7 +15,7 @@ use bytes::Bytes;
 use tokio::sync::Notify;
 
 use super::config::LaneLimit;
-use super::frame::{FRAGMENT_MAX_BYTES, HEADER_BYTES, Header, Kind, LANES, Rest, index_of};
+use super::frame::{FRAGMENT_MAX_BYTES, HEADER_BYTES, Header, Kind, Rest, index_of};
 use super::window::Window;
 use crate::interfaces::peers::Lane;
 use crate::util::clock;
@@ -20,6 +24,10 @@ use crate::util::clock;
 pub const WRITE_BYTES: usize = 256 * 1024;
 /// Number of writes that a lane may be left out of before it goes first.
 const STARVED_WRITES: u32 = 8;
+/// Number of fragments on the snapshot lane that may overtake a large response before it sends one.
+const OVERTAKING_FRAGMENTS: usize = 3;
+/// The index of the queue for large responses, which follows those of the lanes.
+const LARGE_RESPONSES: usize = 3;
 /// Maximum queued control frames.
 const CONTROL_MAX: usize = 64;
 
@@ -43,6 +51,7 @@ pub struct Fragment {
 pub struct LaneFull;
 
 struct Queue {
+    lane: Lane,
     waiting: VecDeque<Outgoing>,
     /// Invariant: the unsent bytes of all queued messages, including headers.
     bytes: usize,
@@ -55,7 +64,9 @@ struct Queue {
 struct LaneState {
     window: Window,
     control: VecDeque<Header>,
-    queues: [Queue; 3],
+    queues: [Queue; 4],
+    /// Number of fragments that have overtaken the waiting large response since its last fragment.
+    overtaking_fragments: usize,
     is_closed: bool,
     /// The frame to send after all queues are empty.
     last: Option<Header>,
@@ -68,14 +79,13 @@ pub struct Lanes {
 }
 
 impl Lanes {
-    /// `limits` is in the order of [`LANES`].
+    /// `limits` is in the order of [`super::frame::LANES`].
     #[must_use]
     pub fn new(limits: [LaneLimit; 3]) -> Lanes {
-        let queues = limits.map(|limit| Queue { waiting: VecDeque::new(), bytes: 0, sent_bytes: 0, starved_writes: 0, limit });
-        Lanes {
-            state: Mutex::new(LaneState { window: Window::new(), control: VecDeque::new(), queues, is_closed: false, last: None }),
-            changed: Notify::new(),
-        }
+        let queues = [Lane::Raft, Lane::Session, Lane::Snapshot, Lane::Snapshot].map(|lane| Queue::new(lane, limits[index_of(lane)]));
+        let state =
+            LaneState { window: Window::new(), control: VecDeque::new(), queues, overtaking_fragments: 0, is_closed: false, last: None };
+        Lanes { state: Mutex::new(state), changed: Notify::new() }
     }
 
     /// Queues a message.
@@ -87,7 +97,8 @@ impl Lanes {
         if state.is_closed {
             return Err(LaneFull);
         }
-        state.queues[index_of(lane)].push(message)?;
+        let index = if message.kind == Kind::LargeResponse { LARGE_RESPONSES } else { index_of(lane) };
+        state.queues[index].push(message)?;
         drop(state);
         self.changed.notify_one();
         Ok(())
@@ -135,15 +146,15 @@ impl Lanes {
         state.last = None;
         state.control = VecDeque::new();
         for queue in &mut state.queues {
-            *queue = Queue { waiting: VecDeque::new(), bytes: 0, sent_bytes: 0, starved_writes: 0, limit: queue.limit };
+            *queue = Queue::new(queue.lane, queue.limit);
         }
     }
 
     /// Returns the queued bytes per lane.
     #[must_use]
     pub fn queued_bytes(&self) -> [usize; 3] {
-        let state = self.lock();
-        [state.queues[0].bytes, state.queues[1].bytes, state.queues[2].bytes]
+        let [raft, session, snapshot, large_responses] = &self.lock().queues;
+        [raft.bytes, session.bytes, snapshot.bytes + large_responses.bytes]
     }
 
     /// Waits for data and puts the fragments of the next write into `write`, which must be empty. Returns `false` once
@@ -176,13 +187,20 @@ impl LaneState {
     fn fill(&mut self, write: &mut Vec<Fragment>) {
         write.extend(self.control.drain(..).map(|header| Fragment { header, bytes: Bytes::new() }));
         let mut builder = WriteBuilder { write, remaining_bytes: WRITE_BYTES, window: &mut self.window };
-        for (lane, queue) in LANES.into_iter().zip(&mut self.queues) {
+        for queue in &mut self.queues {
             if queue.starved_writes >= STARVED_WRITES {
-                queue.take(lane, 1, &mut builder);
+                queue.take(1, &mut builder);
             }
         }
-        for (lane, queue) in LANES.into_iter().zip(&mut self.queues) {
-            queue.take(lane, usize::MAX, &mut builder);
+        let [raft, session, snapshot, large_responses] = &mut self.queues;
+        raft.take(usize::MAX, &mut builder);
+        session.take(usize::MAX, &mut builder);
+        if self.overtaking_fragments >= OVERTAKING_FRAGMENTS && large_responses.take(1, &mut builder) > 0 {
+            self.overtaking_fragments = 0;
+        }
+        self.overtaking_fragments += snapshot.take(usize::MAX, &mut builder);
+        if large_responses.take(usize::MAX, &mut builder) > 0 || large_responses.waiting.is_empty() {
+            self.overtaking_fragments = 0;
         }
         if write.is_empty() && self.queues.iter().all(|queue| queue.waiting.is_empty()) {
             write.extend(self.last.take().map(|header| Fragment { header, bytes: Bytes::new() }));
@@ -221,6 +239,10 @@ impl WriteBuilder<'_> {
 }
 
 impl Queue {
+    fn new(lane: Lane, limit: LaneLimit) -> Queue {
+        Queue { lane, waiting: VecDeque::new(), bytes: 0, sent_bytes: 0, starved_writes: 0, limit }
+    }
+
     fn push(&mut self, message: Outgoing) -> Result<(), LaneFull> {
         let cost = message.body.len() + HEADER_BYTES;
         let is_full = self.waiting.len() >= self.limit.frames || self.bytes + cost > self.limit.bytes;
@@ -232,22 +254,23 @@ impl Queue {
         Ok(())
     }
 
-    /// Moves up to `count_max` fragments into the write while it has space.
-    fn take(&mut self, lane: Lane, count_max: usize, builder: &mut WriteBuilder<'_>) {
+    /// Moves up to `count_max` fragments into the write while it has space. Returns their number.
+    fn take(&mut self, count_max: usize, builder: &mut WriteBuilder<'_>) -> usize {
         let is_waiting = !self.waiting.is_empty();
         self.starved_writes = if is_waiting && builder.remaining_bytes == 0 { self.starved_writes + 1 } else { 0 };
-        for _ in 0..count_max {
-            let Some(fragment) = self.next_fragment(lane, builder) else { return };
+        for count in 0..count_max {
+            let Some(fragment) = self.next_fragment(builder) else { return count };
             builder.add(fragment);
         }
+        count_max
     }
 
-    fn next_fragment(&mut self, lane: Lane, builder: &mut WriteBuilder<'_>) -> Option<Fragment> {
+    fn next_fragment(&mut self, builder: &mut WriteBuilder<'_>) -> Option<Fragment> {
         let first = self.waiting.front()?;
-        let end = first.body.len().min(self.sent_bytes + builder.next_fragment_bytes(lane)?);
+        let end = first.body.len().min(self.sent_bytes + builder.next_fragment_bytes(self.lane)?);
         let bytes = first.body.slice(self.sent_bytes..end);
         let rest = if end < first.body.len() { Rest::Follows } else { Rest::None };
-        let header = Header { kind: first.kind, lane, service: first.service, id: first.id, len_bytes: bytes.len(), rest };
+        let header = Header { kind: first.kind, lane: self.lane, service: first.service, id: first.id, len_bytes: bytes.len(), rest };
         self.bytes -= bytes.len();
         self.sent_bytes = end;
         if rest == Rest::None {

@@ -7,7 +7,8 @@
 //!
 //! # Guarantees
 //!
-//! - Messages on one lane arrive in order and at most once. A large response moves to the snapshot lane.
+//! - Messages on one lane arrive in order and at most once. A large response moves to the snapshot lane, where
+//!   other messages overtake it.
 //! - A gap is always reported: the call returns [`PeerError::NotSent`], or watchers see the link go down.
 //! - Links to a node are numbered. Messages on a later link were sent after those on an earlier one.
 //! - The handshake authenticates the peer. Confidentiality and integrity of later traffic require TLS.

@@ -22,6 +22,7 @@ use super::rejection::{LinkRejection, RejectionLog};
 use super::socket::Duplex;
 use crate::interfaces::network::{IdentityRejection, LinkUp, LinkWatch};
 use crate::interfaces::peers::NodeId;
+use crate::ledger::model::version::Version;
 use crate::util::clock;
 
 type LinkTable = BTreeMap<NodeId, Arc<Link>>;
@@ -245,7 +246,7 @@ impl LinkState {
         member.version = Some(peer.version);
         member.name = Some(peer.name.clone());
         let up = LinkUp { node: peer.node, link: member.link_count, run: peer.run, name: peer.name.clone() };
-        let link = Link::new(up, self);
+        let link = Link::new(up, Version(peer.version), self);
         established.insert(peer.node, Arc::clone(&link));
         self.established.store(Arc::new(established));
         Registration::Link(link)

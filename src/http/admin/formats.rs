@@ -19,7 +19,7 @@ use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 const SHARD_TIMEOUT: Duration = Duration::from_secs(2);
 /// The first release that reads each rule version, from version 6. A new rule version needs an entry.
 const FIRST_RELEASES: [&str; (Version::NEWEST.0 - Version::SIXTH.0 + 1) as usize] =
-    ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"];
+    ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"];
 
 /// The formats of a cluster's data.
 #[derive(Serialize, ToSchema)]

@@ -41,8 +41,10 @@ impl Version {
     pub(crate) const ELEVENTH: Version = Version(11);
     /// Rule version 12: imported completions, a trigger's recorded properties, and tours that record their stops.
     pub(crate) const TWELFTH: Version = Version(12);
+    /// Rule version 13: replication overtakes large responses on a link.
+    pub(crate) const THIRTEENTH: Version = Version(13);
     /// The newest rule version that this build supports.
-    pub const NEWEST: Version = Version::TWELFTH;
+    pub const NEWEST: Version = Version::THIRTEENTH;
 }
 
 // Rule version 1 only. Later versions replace these behaviours.
@@ -777,6 +779,14 @@ impl Version {
     /// A tour with `record_stops` collects responses as soon as it is saved, instead of from its first response.
     pub(crate) fn expects_recorded_stops(self) -> bool {
         self >= Version::TWELFTH
+    }
+}
+
+// Rule version 13 and later.
+impl Version {
+    /// A link's receiver reassembles a large response separately, so other messages on its lane may interrupt it.
+    pub(crate) fn interleaves_large_responses(self) -> bool {
+        self >= Version::THIRTEENTH
     }
 }
 

@@ -5,7 +5,7 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt as _, StreamExt as _};
 
 use super::super::*;
-use super::support::{Forged, LONG, Node, SOON, config, pair, reserve_port, skip_long_timeout, until};
+use super::support::{Forged, KEEP, LONG, Node, SOON, config, pair, reserve_port, skip_long_timeout, until};
 
 const CHUNK_BYTES: usize = 1024 * 1024;
 
@@ -37,6 +37,33 @@ async fn large_response_does_not_delay_calls() {
     let responses: FuturesUnordered<_> = [4 * CHUNK_BYTES, 10].into_iter().map(echo).collect();
     let lengths: Vec<usize> = responses.map(|response| response.unwrap().len()).collect().await;
     assert_eq!(lengths, [10, 4 * CHUNK_BYTES]);
+}
+
+/// Node 2 queues a large response to a request on `lane`, and then sends a chunk of a backlog. Returns whether the chunk
+/// is acknowledged before the response has arrived.
+async fn is_large_response_overtaken(one: &Node, two: &Node, lane: Lane) -> bool {
+    let page = Bytes::from(vec![7; 8 * CHUNK_BYTES]);
+    let mut read = one.links.ask(NodeId(2), lane, Service::Raft, Bytes::from_static(KEEP), SOON);
+    assert_eq!((&mut read).now_or_never(), None);
+    until("the read to arrive", || !two.raft.kept.lock().unwrap().is_empty()).await;
+    two.raft.kept.lock().unwrap().remove(0).send(page.clone());
+    let chunk = Bytes::from(vec![8; CHUNK_BYTES / 4]);
+    assert_eq!(two.links.ask(NodeId(1), Lane::Snapshot, Service::Raft, chunk.clone(), SOON).await, Ok(chunk));
+    let early_response = (&mut read).now_or_never();
+    let is_overtaken = early_response.is_none();
+    let response = match early_response {
+        Some(response) => response,
+        None => read.await,
+    };
+    assert!(response == Ok(page), "the large response is damaged");
+    is_overtaken
+}
+
+#[tokio::test]
+async fn large_response_does_not_delay_a_backlog() {
+    let (one, two) = pair().await;
+    assert!(is_large_response_overtaken(&one, &two, Lane::Session).await, "a read");
+    assert!(is_large_response_overtaken(&one, &two, Lane::Snapshot).await, "a chunk of a backup");
 }
 
 #[tokio::test]
