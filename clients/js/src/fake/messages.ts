@@ -6,6 +6,8 @@ import type { DeferMessage, GrantMessage, Key, OfferMessage, ProgressMessage, Up
 import type { Stored } from "./ledger.ts";
 import { lifeOf } from "./life.ts";
 
+const URGENT_MAX_MS = 300_000;
+
 export const offerOf = ({ id, window, engagement, revision, offers, step, steps, settleOn, data, requested }: Stored, at: number): OfferMessage => ({
   type: "offer",
   id,
@@ -21,6 +23,7 @@ export const offerOf = ({ id, window, engagement, revision, offers, step, steps,
   revision: revision || undefined,
   requested,
   priority: engagement.priority ?? 0,
+  urgent: (engagement.priority === 100 && lifeOf(engagement) <= URGENT_MAX_MS) || undefined,
   expires_in_ms: lifeOf(engagement),
   at,
 });
