@@ -8,7 +8,7 @@ import { findEnvironment } from "../platform/environment.ts";
 import { failure } from "../platform/error.ts";
 import type { Presence, QueuedEvent, Status, ToTab, Word } from "../protocol/hub.ts";
 import { type LifeCycle, watchLifeCycle } from "../platform/life-cycle.ts";
-import { NOTICE_WAIT_MS, type ViewClient, type ViewNotice } from "./for-views.ts";
+import { type Freshness, NOTICE_WAIT_MS, type ViewClient, type ViewNotice } from "./for-views.ts";
 import { createFreshnessWatch } from "./freshness.ts";
 import { createOfferHandlers } from "./offers.ts";
 import { type Pending, rejectPending, reportSaved, settlePending } from "./pending.ts";
@@ -18,7 +18,7 @@ import { createRequester } from "./requester.ts";
 import { createTabs, type Tabs } from "../tabs/tabs.ts";
 import { createTracker } from "./tracker.ts";
 import type { Confirmed, Connect, Delivery, Events, WithdrawReason } from "../types.ts";
-import { isOutdated, recordProgress } from "./tab-progress.ts";
+import { isOutdated, latestSequence, recordProgress } from "./tab-progress.ts";
 import { createUsage } from "./usage.ts";
 import { usesCap, type ViewListener } from "./view-gate.ts";
 import { createAllows, isAllowed } from "./when.ts";
@@ -59,7 +59,7 @@ export const connect: Connect = (options) => {
   /** None before somebody listens: what is made while something is rendered may never be used. */
   let tabs: Tabs | undefined;
   let page: LifeCycle | undefined;
-  let unloadedAt = 0;
+  let sequenceAtUnload = 0;
   let isClosed = false;
 
   const refresh = (): void => {
@@ -75,6 +75,12 @@ export const connect: Connect = (options) => {
 
   /** Who doesn't listen shows nothing: others shall. */
   const isVisible = (): boolean => (has("offer") || has("notice")) && isPageVisible();
+
+  /** Another listener to the page's return can run before the client's own. */
+  const currentFreshness = (): Freshness => {
+    const current = freshness.current();
+    return current === "confirmed" && page && !wasPageVisible && isPageVisible() ? "returned" : current;
+  };
 
   let endTimer: unknown;
 
@@ -103,7 +109,8 @@ export const connect: Connect = (options) => {
     const words = [...pending].map(([n, [word]]) => [n, word] as const);
     const waiting = [...queue.keys(), ...[...screen.keys()].filter((key) => screen.get(key)?.isWaiting() || usage.isUnattended(key))];
     const unanswered = whole && { open, words, events: tracker.unanswered(), requested: requester.unanswered() };
-    return { type: "here", visible: (isSeen = isVisible()), ...usage.times(), isReleased: visible === false, doubt: freshness.doubt(), open: [], words: [], waiting, requests: [...requests.values()], device: engage.device, ...unanswered };
+    isSeen = isVisible() && !isClosed;
+    return { type: "here", visible: isSeen, ...usage.times(), isReleased: visible === false || isClosed, doubt: freshness.doubt(), open: [], words: [], waiting, requests: [...requests.values()], device: engage.device, ...unanswered };
   };
 
   /** Tells the device what is on the screen. Later: it may be in the midst of handing out something. */
@@ -172,7 +179,7 @@ export const connect: Connect = (options) => {
   const left = (): void => {
     if (engage.user) usage.save();
     freshness.unload();
-    unloadedAt = now();
+    sequenceAtUnload = latestSequence(environment);
     watchClock();
     tabs?.leave();
   };
@@ -183,7 +190,7 @@ export const connect: Connect = (options) => {
     freshness.return();
     for (const [key, shown] of screen) {
       const offer = shown.offer();
-      if (offer && isOutdated(environment, offer, unloadedAt)) withdraw(key, "moved");
+      if (offer && isOutdated(environment, offer, sequenceAtUnload)) withdraw(key, "moved");
     }
     removeEnded();
     tabs?.back();
@@ -278,7 +285,7 @@ export const connect: Connect = (options) => {
   /** Shows waiting offers, but only once the connection has caught up: another device may have shown them. */
   const show = (): void => {
     if (isAnnouncing) return;
-    while (engage.state.name === "open" && !isResting && queue.size && canShow() && freshness.current() === "confirmed") {
+    while (engage.state.name === "open" && !isResting && queue.size && canShow() && currentFreshness() === "confirmed") {
       const shown = next();
       if (!shown) return;
       isAnnouncing = true;
@@ -406,7 +413,7 @@ export const connect: Connect = (options) => {
     },
     allows,
     noteInput,
-    freshness: freshness.current,
+    freshness: currentFreshness,
     look() {
       released.clear();
       show();
@@ -423,7 +430,6 @@ export const connect: Connect = (options) => {
     reconnect: () => void (isClosed || tabs?.post({ type: "reconnect" })),
     async close() {
       isClosed = true;
-      visible = false;
       page?.stop();
       const saved = tabs?.close();
       const { user, device, pending } = engage;

@@ -18,8 +18,8 @@ const FINISHED = 1000;
 interface Entry {
   readonly key: string;
   readonly step: number;
-  /** In ms since the epoch (local clock). */
-  readonly at: number;
+  /** Counts the tab's entries. A time would fail if the clock were set back. */
+  readonly sequence: number;
 }
 
 function readEntries(environment: Found): Entry[] {
@@ -27,16 +27,19 @@ function readEntries(environment: Found): Entry[] {
   return Array.isArray(entries) ? entries.filter(Boolean) : [];
 }
 
+/** Returns the number of the tab's latest entry. */
+export const latestSequence = (environment: Found): number => Number(readEntries(environment).pop()?.sequence) || 0;
+
 /** Records an ack or a dismissal of `offer`. */
 export function recordProgress(environment: Found, offer: OfferMessage, word: Word): void {
   const step = offer.settle_on === "shown" ? FINISHED : (word.step ?? FINISHED);
   if (step === 0) return;
   const key = keyOf(offer);
   const others = readEntries(environment).filter((entry) => entry.key !== key);
-  writeToTab(environment, PROGRESS_KEY, [...others, { key, step, at: environment.now() }].slice(-ENTRIES_MAX));
+  writeToTab(environment, PROGRESS_KEY, [...others, { key, step, sequence: latestSequence(environment) + 1 }].slice(-ENTRIES_MAX));
 }
 
-/** Whether another page has finished the step that `offer` would show, after this page left at `leftAt`. */
-export function isOutdated(environment: Found, offer: OfferMessage, leftAt: number): boolean {
-  return readEntries(environment).some((entry) => entry.key === keyOf(offer) && entry.at > leftAt && entry.step >= offer.step);
+/** Whether another page has finished the step that `offer` would show, since `latestSequence` returned `sequence`. */
+export function isOutdated(environment: Found, offer: OfferMessage, sequence: number): boolean {
+  return readEntries(environment).some((entry) => entry.key === keyOf(offer) && entry.sequence > sequence && entry.step >= offer.step);
 }

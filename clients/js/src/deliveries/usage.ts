@@ -4,6 +4,7 @@
  * Input is frequent, and mostly changes nothing. So a page reports it only if the server has asked for the next use, or
  * if another window was used last.
  */
+import { createLatestTime } from "../platform/clock.ts";
 import type { Found } from "../platform/environment.ts";
 import { readFromTab, writeToTab } from "../platform/tab-storage.ts";
 import type { Presence, Status } from "../protocol/hub.ts";
@@ -45,7 +46,7 @@ function wasReloaded({ window }: Found): boolean {
 export function createUsage(environment: Found): Usage {
   const { now, document } = environment;
   let usedAt = 0;
-  let deviceUsedAt = 0;
+  const deviceUse = createLatestTime(environment);
   /** The latest `usedAt` of any window, including those that have closed. */
   let anyWindowUsedAt = 0;
   let isUseWanted = false;
@@ -61,7 +62,7 @@ export function createUsage(environment: Found): Usage {
   const useDevice = (): boolean => {
     const wasWanted = isUseWanted;
     isUseWanted = false;
-    deviceUsedAt = now();
+    deviceUse.record(now());
     return wasWanted;
   };
 
@@ -70,21 +71,23 @@ export function createUsage(environment: Found): Usage {
   };
 
   const arrive = (): void => {
-    deviceUsedAt = now();
+    deviceUse.record(now());
     preferWindow();
   };
 
+  const times = (): UseTimes => ({ usedAt, deviceUsedAt: deviceUse.get() });
+
   return {
-    times: () => ({ usedAt, deviceUsedAt }),
+    times,
     start(isVisible) {
       if (wasReloaded(environment)) {
         const before = readFromTab(environment, USED_KEY) as Partial<UseTimes> | undefined;
         usedAt = Number(before?.usedAt) || 0;
-        deviceUsedAt = Number(before?.deviceUsedAt) || 0;
+        deviceUse.record(Number(before?.deviceUsedAt) || 0);
       } else if (isVisible) arrive();
       else preferWindow();
     },
-    save: () => writeToTab(environment, USED_KEY, { usedAt, deviceUsedAt }),
+    save: () => writeToTab(environment, USED_KEY, times()),
     preferWindow,
     arrive,
     act() {
@@ -96,7 +99,7 @@ export function createUsage(environment: Found): Usage {
     update(status) {
       isUseWanted = !!status.isUseWanted;
       anyWindowUsedAt = Math.max(anyWindowUsedAt, status.usedAt ?? 0);
-      deviceUsedAt = Math.max(deviceUsedAt, status.deviceUsedAt ?? 0);
+      deviceUse.record(status.deviceUsedAt ?? 0);
     },
     offered(offer) {
       const hasMoved = offer.offer > 1 || offer.moved;

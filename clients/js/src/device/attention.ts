@@ -4,6 +4,8 @@
  * The hello has the time since the last use. After that, the device reports one use for each `report_use`. The server
  * sends that only if the user has another device, so a user with one connection causes no messages.
  */
+import { createLatestTime } from "../platform/clock.ts";
+import type { Found } from "../platform/environment.ts";
 import type { Presence, Status } from "../protocol/hub.ts";
 import type { ClientMessage } from "../protocol/wire.ts";
 
@@ -26,18 +28,19 @@ export interface Attention {
   status(): Pick<Status, "usedAt" | "deviceUsedAt" | "isUseWanted">;
 }
 
-export function createAttention(now: () => number): Attention {
+export function createAttention(environment: Found): Attention {
+  const { now } = environment;
   let reported: Visibility | undefined = "visible";
   let use: "not_wanted" | "wanted" | "due" | "sent" = "not_wanted";
   let usedAt = 0;
-  let deviceUsedAt = 0;
+  const deviceUse = createLatestTime(environment);
 
   return {
     record(presence) {
       usedAt = Math.max(usedAt, presence.usedAt ?? 0);
       // A tab of an earlier version reports only when it gets the focus or becomes visible.
       const isEarlierVersion = presence.deviceUsedAt === undefined;
-      deviceUsedAt = Math.max(deviceUsedAt, presence.deviceUsedAt ?? presence.usedAt ?? 0);
+      deviceUse.record(presence.deviceUsedAt ?? presence.usedAt ?? 0);
       const isUse = isEarlierVersion ? presence.visible && !presence.isBeat : presence.isUse;
       if (isUse && use === "wanted") use = "due";
     },
@@ -52,7 +55,7 @@ export function createAttention(now: () => number): Attention {
     greet(visibility) {
       reported = visibility;
       use = "not_wanted";
-      return { visible: visibility === "visible", idle_ms: Math.round(Math.min(Math.max(now() - deviceUsedAt, 0), IDLE_MAX_MS)) };
+      return { visible: visibility === "visible", idle_ms: Math.round(Math.min(Math.max(now() - deviceUse.get(), 0), IDLE_MAX_MS)) };
     },
     takeMessages(visibility) {
       const messages: ClientMessage[] = [];
@@ -65,6 +68,6 @@ export function createAttention(now: () => number): Attention {
       }
       return messages;
     },
-    status: () => ({ usedAt, deviceUsedAt, isUseWanted: use === "wanted" }),
+    status: () => ({ usedAt, deviceUsedAt: deviceUse.get(), isUseWanted: use === "wanted" }),
   };
 }

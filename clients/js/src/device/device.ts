@@ -30,7 +30,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
   let outbox = createOutbox();
   let screen = createScreen(outbox, tell);
   let state: State | undefined;
-  const attention = createAttention(now);
+  const attention = createAttention(environment);
   const serverClock = createServerClock(environment);
   /** The node has rejected a message that has no response. It may have been the token or the visibility, so both are sent again. */
   let mustRepeatToken = false;
@@ -89,7 +89,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
 
   /** What is to be said now, as fast as it may leave. */
   const due = (): ClientMessage[] => {
-    budget = Math.min(BURST, budget + (now() - budgetAt) * PER_MS);
+    budget = Math.min(BURST, budget + Math.max(now() - budgetAt, 0) * PER_MS);
     budgetAt = now();
     const messages: ClientMessage[] = [];
     if (mustRepeatToken) messages.push({ type: "token", token: session.bearer });

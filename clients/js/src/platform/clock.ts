@@ -28,8 +28,8 @@ function driftBetween(before: Reading, after: Reading): number {
   return wallMs - (after.uptimeMs - before.uptimeMs);
 }
 
-/** Returns a clock in milliseconds that counts sleep, and continues if the wall clock is set back. */
-export function createSteadyClock(environment: Found): () => number {
+/** Returns a function that reads the wall clock, and the sum of its steps back so far. */
+function watchStepsBack(environment: Found): () => { readonly wallMs: number; readonly correctionMs: number } {
   let last = read(environment);
   let correctionMs = 0;
   return () => {
@@ -37,7 +37,35 @@ export function createSteadyClock(environment: Found): () => number {
     const driftMs = driftBetween(last, next);
     if (driftMs < -NOISE_MS) correctionMs -= driftMs;
     last = next;
-    return next.wallMs + correctionMs;
+    return { wallMs: next.wallMs, correctionMs };
+  };
+}
+
+/** Returns a clock in milliseconds that counts sleep, and continues if the wall clock is set back. */
+export function createSteadyClock(environment: Found): () => number {
+  const readClock = watchStepsBack(environment);
+  return () => {
+    const { wallMs, correctionMs } = readClock();
+    return wallMs + correctionMs;
+  };
+}
+
+/** The latest of several past times on the wall clock, or 0 for none. It keeps its age if the clock is set back. */
+export interface LatestTime {
+  record(wallMs: number): void;
+  get(): number;
+}
+
+export function createLatestTime(environment: Found): LatestTime {
+  const readClock = watchStepsBack(environment);
+  let steadyMs = 0;
+  return {
+    record(wallMs) {
+      const clock = readClock();
+      // A stored time is in the future if the clock was set back since.
+      if (wallMs) steadyMs = Math.max(steadyMs, Math.min(wallMs, clock.wallMs) + clock.correctionMs);
+    },
+    get: () => steadyMs && steadyMs - readClock().correctionMs,
   };
 }
 
