@@ -77,15 +77,13 @@ internal class Connection(
         setState(next)
     }
 
-    /** Closes permanently. The user's other devices take over without waiting for this one to return (S1). */
-    fun close() {
+    /** Writes the queued messages and a Close frame. Without that frame, the server would wait for a whole lease. */
+    fun leave(next: State) {
         if (isWelcomed) {
-            send(jsonOf("type" to "visible", "visible" to false, "release" to true))
-            // Unlike `cancel`, this writes the queued messages first.
             socket?.close(1000, null)
             socket = null
         }
-        disconnect(State.CLOSED)
+        disconnect(next)
     }
 
     fun send(message: JSONObject) {

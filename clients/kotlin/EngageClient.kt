@@ -43,7 +43,7 @@ class EngageClient(url: String, user: String, context: JSONObject, store: Store,
     /** Asks `App.canShow` again (C43). */
     fun look(): Future<*> = worker.submit(views::update)
 
-    /** Reports that the user has started to type or select in a view of an [ExtendedApp] (C45). */
+    /** Reports that the user has started to type or select in a view, which then outlasts its `ttl` (C45, S5). */
     fun markStarted(offer: JSONObject): Future<*> = worker.submit {
         session.usage.markUsed()
         session.deliveries[offer.key]?.isStarted = true
@@ -59,7 +59,7 @@ class EngageClient(url: String, user: String, context: JSONObject, store: Store,
 
     /** Opens a campaign that has `on_request`. Its offer does not wait for `App.canShow` (C49). */
     fun request(campaign: String): CompletableFuture<RequestResult> =
-        CompletableFuture<RequestResult>().also { worker.submit { session.requests.add(campaign, it::complete) } }
+        CompletableFuture<RequestResult>().also { worker.submit { session.request(campaign, it::complete) } }
 
     private inner class Views : Session.Listener {
         val onScreen = HashMap<String, Delivery>()
@@ -109,8 +109,7 @@ class EngageClient(url: String, user: String, context: JSONObject, store: Store,
         }
 
         override fun notice(notice: JSONObject, sentAt: Long) {
-            val waitMs = minOf(notice.optLong("ttl_ms", Long.MAX_VALUE), NOTICE_WAIT_MS)
-            if (worker.clock.now() - sentAt < waitMs) (app as? ExtendedApp)?.notice(notice)
+            if (worker.clock.now() - sentAt <= NOTICE_WAIT_MS) (app as? ExtendedApp)?.notice(notice)
         }
 
         override fun userLeft(): Unit = onScreen.keys.toList().forEach(::hide)

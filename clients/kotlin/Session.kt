@@ -58,7 +58,7 @@ internal class Session(
     private val serverClock = ServerClock(worker.clock)
     val confirmation = Confirmation(worker, connection, outbox::nextRef, ::handleSleep)
     val usage = Usage(worker.clock, connection)
-    val requests = Requests(worker, connection, outbox)
+    private val requests = Requests(worker, connection, outbox)
     val deliveries = Deliveries(outbox, deferrals, listener)
 
     /** The arrival times of recent notices, by a hash of their ID and payload. */
@@ -84,12 +84,13 @@ internal class Session(
     fun background() { // C25
         isInBackground = true
         confirmation.stopWatching()
-        connection.disconnect(State.OFFLINE)
+        connection.leave(State.OFFLINE)
         post()
     }
 
     fun close() {
-        connection.close()
+        connection.send(jsonOf("type" to "visible", "visible" to false, "release" to true)) // C54
+        connection.leave(State.CLOSED)
         post()
     }
 
@@ -111,6 +112,11 @@ internal class Session(
         if (state == State.CLOSED) return worker.report("closed", "track: the client has closed")
         events.add(event, properties)
         postEventsSoon()
+    }
+
+    fun request(campaign: String, onResult: (RequestResult) -> Unit) {
+        if (!isInBackground) usage.markUsed()
+        requests.add(campaign, onResult)
     }
 
     fun seen(notice: JSONObject): Unit = connection.send(notice.pick("id").put("type", "seen")) // C34
@@ -159,7 +165,7 @@ internal class Session(
             "pong" -> if (confirmation.receivePong(message)) serverClock.sync(message)
             "tracked" -> events.respond(message)
             "confirm" -> applyResponse(message)
-            "error" -> if (!events.respond(message) && !requests.respond(message)) applyResponse(message)
+            "error" -> applyError(message)
             "requested" -> if (requests.respond(message) && message["result"] == "offered") {
                 deliveries.markRequested(message.getString("id"))
             }
@@ -209,6 +215,12 @@ internal class Session(
         deferrals.resendAll()
         events.resendAll()
         requests.welcome(message)
+    }
+
+    private fun applyError(error: JSONObject) {
+        // The error for a `used` has no ref, and the server does not ask again (C52).
+        if (!error.has("ref") && error.optBoolean("retry")) usage.isReportDue = true
+        if (!events.respond(error) && !requests.respond(error)) applyResponse(error)
     }
 
     private fun applyResponse(response: JSONObject) { // C18, C20

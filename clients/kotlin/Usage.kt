@@ -2,7 +2,7 @@ package engage
 
 private const val NEVER_USED_MS = 30 * 24 * 3_600_000L
 
-/** Reports the user's use of this device, so that the server offers deliveries where the user is (S1). */
+/** Reports the use of this device, so that the server offers deliveries where the user is (C51 to C53). */
 internal class Usage(private val clock: Clock, private val connection: Connection) {
     private var lastUsedAt: Long? = null
 

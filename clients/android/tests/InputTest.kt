@@ -53,6 +53,17 @@ class InputTest {
     }
 
     @Test
+    fun `a rejected report is repeated at the next use`() {
+        takeSent()
+        askForReport()
+        phone.views.markInput(Input.TAP)
+        phone.server.send(jsonOf("type" to "error", "code" to "rate_limited", "message" to "", "retry" to true))
+        phone.run("[{wait: 0}]")
+        repeat(2) { phone.views.markInput(Input.TAP) }
+        assertEquals(listOf("used", "used"), takeSent())
+    }
+
+    @Test
     fun `typing is use, but a restored draft is not`() {
         phone.run("[{offer: {id: nps, kind: survey, where: '/home'}}]")
         takeSent()
@@ -68,7 +79,9 @@ class InputTest {
     fun `only a close releases the device's turn`() {
         phone.run("[{app: background}, {app: foreground}, {connection: open}]")
         assertEquals(listOf("hello", "hello"), takeSent())
+        assertEquals(1, phone.server.closeFrames)
         phone.views.session.close()
+        assertEquals(2, phone.server.closeFrames)
         assertEquals("""{"type":"visible","visible":false,"release":true}""", "${phone.server.received.single()}")
     }
 

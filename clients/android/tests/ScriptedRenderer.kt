@@ -66,7 +66,7 @@ internal class ScriptedRenderer : Display {
 
     private fun draw(next: JSONObject) {
         offer = next
-        isLocked = next.optBoolean("urgent")
+        isLocked = next.optBoolean("locked")
         val draft = next.optJSONObject("draft")
         hasInput = draft?.getJSONObject("input")?.opt("reason") == TYPED_TEXT
         post("size", "slot" to SLOTS.getValue(kind))

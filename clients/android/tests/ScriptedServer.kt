@@ -24,6 +24,8 @@ class ScriptedServer(private val thread: VirtualThread) : OkHttpClient() {
 
     /** The client's messages, including the acks of its hellos. */
     val received = mutableListOf<JSONObject>()
+    var closeFrames = 0
+        private set
     val hasWaitingSocket: Boolean get() = socket?.isOpen == false
 
     override fun newCall(request: Request): Call = offline.newCall(request)
@@ -98,6 +100,7 @@ class ScriptedServer(private val thread: VirtualThread) : OkHttpClient() {
         override fun send(bytes: ByteString): Boolean = error("the protocol has no binary frames")
 
         override fun close(code: Int, reason: String?): Boolean {
+            closeFrames++
             cancel()
             return true
         }

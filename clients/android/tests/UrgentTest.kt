@@ -1,10 +1,12 @@
 package engage.android
 
+import android.view.inputmethod.InputMethodManager
 import android.widget.EditText
 import org.junit.Assert.assertEquals
 import org.junit.Assert.assertFalse
 import org.junit.Assert.assertTrue
 import org.junit.Test
+import org.robolectric.Shadows.shadowOf
 import org.robolectric.annotation.Config
 
 /** S4: an urgent message is not kept waiting. */
@@ -45,15 +47,19 @@ class UrgentTest : Phone() {
 
     @Test
     @Config(sdk = [26, 35])
-    fun `an urgent modal takes the focus, and gives it back`() {
+    fun `an urgent modal closes the keyboard, takes the focus, and gives it back`() {
         start()
         val second = EditText(activity)
         activity.addContentView(second, activity.field.layoutParams)
         settle()
+        val keyboard = application.getSystemService(InputMethodManager::class.java)!!
+        keyboard.showSoftInput(second, 0)
         setKeyboard(second)
         publishUrgent("modal")
         waitForText("Pay")
         assertTrue(page.view.hasFocus())
+        assertFalse(shadowOf(keyboard).isSoftInputVisible)
+        setKeyboard(null)
         until("the view is unlocked") { isEnabled("Yes") }
         tap("Yes")
         waitForNoView()

@@ -60,9 +60,9 @@ class UseTest : Phone() {
         typeDraft()
         val offers = delivery()["offers"]
         screen.pause().stop()
-        waitForDevices(1)
+        settle()
         screen.restart().resume().windowFocusChanged(true)
-        waitForOffers()
+        waitForOpenConnection()
         assertEquals(offers, delivery()["offers"])
         engage.setUser(null)
         until("the desktop shows the survey") { desktop.views.containsKey(user) }
@@ -91,9 +91,12 @@ class UseTest : Phone() {
         val connections = Harness.call("connections")
         onNewNetwork()
         until("the phone has reconnected") { Harness.call("connections") != connections }
-        // Only an open connection returns a request's result.
-        var hasResult = false
-        engage.request("unknown") { hasResult = true }
-        until("the request has a result") { hasResult }
+        waitForOpenConnection()
+    }
+
+    /** An offer would depend on the turn, and a request would count as use. */
+    private fun waitForOpenConnection() {
+        engage.track("connected")
+        until("the event is confirmed") { !isStored("connected") }
     }
 }

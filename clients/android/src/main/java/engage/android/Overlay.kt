@@ -138,7 +138,10 @@ internal class Overlay(val activity: Activity, val view: OpenView, val renderer:
         val siblings = List(decor.childCount, decor::getChildAt) - this
         covered = siblings.associateWith { it.importantForAccessibility }
         for (sibling in siblings) sibling.importantForAccessibility = IMPORTANT_FOR_ACCESSIBILITY_NO_HIDE_DESCENDANTS
-        if (view.isUrgent) interrupted = decor.findFocus()
+        if (view.isUrgent) {
+            interrupted = decor.findFocus()
+            closeKeyboard()
+        }
         webView.requestFocus()
     }
 

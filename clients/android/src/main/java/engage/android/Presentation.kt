@@ -109,6 +109,7 @@ internal class Presentation(val entry: Entry, private val views: UserViews) : Op
     private fun sendOffer() {
         val offer = JSONObject(delivery.offer.toString()).put("type", "offer").put("reports_saved", true)
         offer.remove("ends_in_ms")
+        if (isUrgent) offer.put("locked", true)
         send(offer.putOpt("draft", drafts.read(delivery.key)))
     }
 

@@ -25,7 +25,7 @@ internal class UserViews(
 
     fun request(campaign: String, onResult: (RequestResult) -> Unit) {
         queue.retryFailed()
-        session.requests.add(campaign, onResult)
+        session.request(campaign, onResult)
     }
 
     /** Requests a campaign for a view's button, and shows a toast if the campaign does not open. */

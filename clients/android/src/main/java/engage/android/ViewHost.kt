@@ -15,7 +15,7 @@ internal interface OpenView {
     val user: String
     val closesKeyboard: Boolean
 
-    /** An urgent view stays visible above the app's keyboard, and gives the focus back. */
+    /** An urgent modal closes the app's keyboard, and gives the focus back. Other urgent views stay above it. */
     val isUrgent: Boolean
     val linkSchemes: JSONArray
 
