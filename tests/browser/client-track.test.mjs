@@ -5,6 +5,7 @@ import { after, afterEach, before, test } from "node:test";
 import { complaints, openBrowser } from "./lib/browser.mjs";
 import { startNode } from "./lib/node.mjs";
 import { startPages } from "./lib/ui-site.mjs";
+import { until } from "./lib/wait.mjs";
 
 let browser, site, node, page, faults;
 
@@ -37,6 +38,7 @@ test("an event just before a redirect triggers a campaign on the next page, and 
   await page.mouse.click(1, 1);
   await page.waitForURL(`${address}/thanks`);
   await banner("first").waitFor();
+  await until("the first banner has settled", async () => (await node.api.delivery("ann", "first")).state === "completed");
 
   await page.reload();
   await page.waitForFunction(() => window.client);

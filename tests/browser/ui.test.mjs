@@ -328,7 +328,7 @@ test("what has ended by being shown stays on its page, and doesn't come again to
     offer({ kind: "toast", title: "Open", where: "/reports/*" }, { id: "open" });
   });
   const banner = page.getByRole("region", { name: "Seen" });
-  await banner.waitFor();
+  await page.waitForFunction(() => deliveries.seen.state === "completed");
   await go("/reports/sales");
   await page.getByRole("region", { name: "Open" }).waitFor();
   assert.equal(await banner.count(), 1);
@@ -343,7 +343,7 @@ test("what has ended by being shown stays on its page, and doesn't come again to
 test("what has ended by being shown doesn't come again with the browser's Back", async () => {
   const page = await open({ payload: BANNER, settleOn: "shown" });
   const banner = page.getByRole("region", { name: BANNER.title });
-  await banner.waitFor();
+  await page.waitForFunction(() => deliveries.it.state === "completed");
   await page.evaluate((toast) => offer(toast, { id: "open" }), TOAST);
   // As it is told of a page that the browser has kept.
   await page.evaluate(() => void dispatchEvent(new PageTransitionEvent("pageshow", { persisted: true })));

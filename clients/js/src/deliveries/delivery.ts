@@ -133,6 +133,7 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
       return say(message.step - 1, data);
     },
     hasInput,
+    isStarted: () => isStarted,
     isCompleted: () => isDone && message.step > steps,
     deadlines: shower.deadlines,
     markStarted() {

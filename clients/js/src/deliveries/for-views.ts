@@ -18,6 +18,8 @@ export interface ViewDelivery extends Delivery {
   deadlines?(): Deadlines;
   /** Whether the user has typed, selected or answered anything. */
   hasInput?(): boolean;
+  /** Whether the view has called `markStarted`. */
+  isStarted?(): boolean;
   /** Whether the user has completed the delivery in this page. It stays in `deliveries` until its confirm. */
   isCompleted?(): boolean;
 }

@@ -141,7 +141,7 @@ export function createPageScreen(context: PageContext): Screen {
     panel.setHidden(item.isYielding);
     panel.lock.refresh();
     view.stand?.();
-    if (opensOverApp(item) && !item.wasSeen) freePointer(panel.isOperable());
+    if (opensOverApp(item) && panel.lock.isLocked()) freePointer(panel.isOperable());
     if (!item.wasSeen && !(engage.isVisible() && panel.isOperable())) {
       // A tour draws its card later. Other views are removed before the browser paints them, and try again.
       if (!isTour(item)) panel.close();

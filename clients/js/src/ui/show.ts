@@ -14,6 +14,7 @@ import { linkSchemes } from "./frame/dom.ts";
 import { isolateViews } from "./frame/events.ts";
 import { createPanel } from "./frame/panel.ts";
 import { watchActivity } from "./host-page/activity.ts";
+import { watchLaterPages } from "./host-page/later-pages.ts";
 import { routeLinks } from "./host-page/navigation.ts";
 import { watchPageChanges } from "./host-page/page-changes.ts";
 import { isPicker, loadPicker } from "./load-picker.ts";
@@ -94,14 +95,17 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
     if (!view.isDone) delivery.close();
   };
 
+  /** Returning from another site is like returning to the foreground. The user may be offline, and can still answer. */
+  const staysOpenOnRestore = (delivery: Delivery): boolean => isBegun(delivery) || !(delivery.urgent || laterPages.hasConnected());
+
   /** Who comes back had left the page, also where the browser has kept it as it was. */
   const returned = ({ persisted }: PageTransitionEvent): void => {
     if (!persisted) return;
     [...items.values()].filter(isOver).forEach(end);
     for (const { view, panel, delivery } of items.values()) {
       view.reload?.();
-      // It opens again once the server has confirmed that it is still due.
-      if (panel.isOpen && !isBegun(delivery)) panel.close();
+      // The others open again once the server has confirmed that they are still due.
+      if (panel.isOpen && !staysOpenOnRestore(delivery)) panel.close();
     }
   };
 
@@ -200,6 +204,7 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
   watchPageChanges(signal);
   if (navigate) routeLinks(navigate, signal);
   const activity = watchActivity(engage, refresh, signal);
+  const laterPages = watchLaterPages(engage);
   const attempts = createAttempts(() => !signal.aborted && engage.isVisible());
   const opener = createOpener(engage, attempts, reportRequest, signal);
   const { request, openCampaign } = opener;
@@ -222,6 +227,7 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
   return {
     stop() {
       stops.forEach((stop) => stop());
+      laterPages.stop();
       clearTimeout(waiting);
       clearInterval(timer);
       runner.stop();

@@ -6,6 +6,7 @@ import { createLock, type Lock } from "./lock.ts";
 import { isOpenPopover } from "../host-page/overlays.ts";
 import type { Slot, Theme } from "../content/payload.ts";
 import { createPush, type Push } from "../host-page/push.ts";
+import { focused } from "../host-page/target.ts";
 import { createGuard, isComposing } from "./slips.ts";
 import type { Speech } from "../content/speech.ts";
 import { sheet } from "./styles.ts";
@@ -108,6 +109,7 @@ export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Sp
       // The browser closes a popover when the app moves one of its ancestors.
       const wasClosed = !!element.popover && !isOpenPopover(element);
       if (isOpen && host.parentNode === parent && !wasClosed) return;
+      if (isModal && !isOpen) outside = focused() as HTMLElement | null;
       // What is moved has left the top of the page by that.
       if (host.parentNode !== parent) parent.append(host);
       isOpen = true;
@@ -148,7 +150,9 @@ export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Sp
       const hadFocus = !isModal && root.activeElement;
       if (isModal) (element as HTMLDialogElement).close();
       host.remove();
-      if (hadFocus) outside?.focus({ preventScroll: true });
+      // The browser gives a dialog's focus back, but not after the dialog has moved.
+      const hasLostFocus = isModal && document.activeElement === document.body;
+      if (hadFocus || hasLostFocus) outside?.focus({ preventScroll: true });
     },
   };
 }

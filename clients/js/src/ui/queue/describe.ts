@@ -23,8 +23,8 @@ function requestRankOf({ deliveries }: Engage, delivery: Delivery): number | und
 
 export function isBegun(delivery: ViewDelivery): boolean {
   const { kind } = delivery.payload as Payload;
-  // A tour with `record_stops` has data from its first showing on.
-  if (kind === "tour") return delivery.nextStep > 1;
+  // A tour with `record_stops` has data from its first showing on, and a tour with one step acks no stop.
+  if (kind === "tour") return delivery.nextStep > 1 || !!delivery.isStarted?.();
   return kind === "survey" && (delivery.hasInput?.() ?? delivery.nextStep > 1);
 }
 

@@ -165,6 +165,7 @@ export function createTour(stage: Stage): View {
     at = to;
     if (to > highest) {
       highest = to;
+      if (hasStarted) subject.markStarted?.();
       if (subject.settleOn === "completed" && subject.steps > 1) ack();
     }
     startTrail({ isOpening });
