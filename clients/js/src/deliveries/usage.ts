@@ -52,14 +52,14 @@ export function createUsage(environment: Found): Usage {
   let isUseWanted = false;
   const unattended = new Set<string>();
 
-  const useWindow = (): void => {
+  const recordWindowUse = (): void => {
     // The clock may have been set back.
     usedAt = anyWindowUsedAt > usedAt ? Math.max(now(), anyWindowUsedAt + 1) : Math.max(now(), usedAt);
     unattended.clear();
   };
 
   /** Returns whether the server has asked for this use. */
-  const useDevice = (): boolean => {
+  const recordDeviceUse = (): boolean => {
     const wasWanted = isUseWanted;
     isUseWanted = false;
     deviceUse.record(now());
@@ -67,7 +67,7 @@ export function createUsage(environment: Found): Usage {
   };
 
   const preferWindow = (): void => {
-    if (document?.hasFocus?.() !== false) useWindow();
+    if (document?.hasFocus?.() !== false) recordWindowUse();
   };
 
   const arrive = (): void => {
@@ -92,10 +92,10 @@ export function createUsage(environment: Found): Usage {
     arrive,
     act() {
       const wasElsewhere = anyWindowUsedAt > usedAt;
-      useWindow();
-      return useDevice() || wasElsewhere;
+      recordWindowUse();
+      return recordDeviceUse() || wasElsewhere;
     },
-    ack: useDevice,
+    ack: recordDeviceUse,
     update(status) {
       isUseWanted = !!status.isUseWanted;
       anyWindowUsedAt = Math.max(anyWindowUsedAt, status.usedAt ?? 0);
