@@ -260,6 +260,14 @@ for (const [name, clockChangeMs] of [["offline", 0], ["offline after the clock w
   });
 }
 
+scenario("S5: a waiting view still opens after the clock was set forward", async (scene) => {
+  const { laptop } = scene;
+  await scene.publish({ ...TOAST, payload: { kind: "toast", delay: 3 }, windowMs: 60_000 });
+  laptop.clockAheadMs += HOUR_MS;
+  await scene.time.pass(4000);
+  assert.deepEqual(screenOf(laptop), ["toast"]);
+});
+
 scenario("S5: a sleep counts towards the ttl", async (scene) => {
   const { laptop } = scene;
   await scene.publish({ ...TOAST, ttlMs: 30_000 });

@@ -69,7 +69,8 @@ function isOver(pass: Pass, view: View): boolean {
   if (view.source === "notice" && pass.facts.isSignedOut) return true;
   // The server withdraws what the user has begun. Until then, they may finish it offline.
   if (!view.isBegun && !view.isFinished && isUp(pass, view.ttlLeftMs)) return true;
-  if (isNew(view) && isUp(pass, view.opensWithinMs)) return true;
+  // The clock may only have been set forward. The confirmation reveals that, and no new view opens before it.
+  if (isNew(view) && pass.facts.freshness !== "slept" && isUp(pass, view.opensWithinMs)) return true;
   // A settled message does not follow the user, but a tour continues on other pages.
   const isSettled = view.source === "notice" ? !!view.isAcked : view.isSettled;
   const isDone = view.isFinished || (isSettled && view.kind !== "tour");
