@@ -198,7 +198,7 @@ export class Server {
         delivery.holder = device.id;
         delivery.lastHolder = device.id;
         if (delivery.step) device.connection?.send({ type: "progress", id: delivery.id, window: WINDOW, step: delivery.step, data: delivery.data });
-      } else if (delivery.settledBy !== device.id || delivery.settleOn !== "shown") {
+      } else {
         device.connection?.send({ type: "withdraw", id: delivery.id, window: WINDOW, reason: reasonOf(delivery) });
       }
     }
