@@ -15,7 +15,7 @@ type Changeable<T> = { -readonly [Name in keyof T]: T[Name] };
 /** A page that applies every plan. It calls the scheduler only after a change, and when the scheduler has asked for it. */
 class Page {
   readonly facts: Changeable<Omit<Facts, "views">> = {
-    ...{ now: 0, layout: "slots", isConnected: true, freshness: "confirmed", isSignedOut: false, isVisible: true },
+    ...{ now: 0, layout: "slots", isConnected: true, freshness: "confirmed", sleepCount: 0, isSignedOut: false, isVisible: true },
     ...{ isTyping: false, lastKeyAt: -Infinity, lastTapAt: -Infinity },
   };
   private readonly views = new Map<string, Changeable<ViewFacts>>();
@@ -123,6 +123,7 @@ test("S2: a message is acked after one continuous second, or before an action", 
   for (const interrupt of [
     (page: Page) => page.set({ isVisible: false }).wait(5000).set({ isVisible: true }),
     (page: Page) => page.change("tip", { presence: "covered" }).wait(5000).change("tip", { presence: "visible" }),
+    (page: Page) => page.set({ freshness: "slept", sleepCount: 1 }).wait(999).set({ sleepCount: 2 }),
     (page: Page) => page.change("tip", { hasPlace: false }).change("tip", { hasPlace: true }),
   ]) {
     const page = interrupt(new Page().add("tip", "toast").wait(999)).wait(999);

@@ -1,29 +1,27 @@
 /** One page's client. It talks to the device, which runs in this tab or in the leader tab. */
-import { deadlinesOf } from "./deadlines.ts";
-import { createRequests } from "./defer-requests.ts";
-import { createDelivery, type Shown } from "./delivery.ts";
 import { createServerClock } from "../device/server-clock.ts";
 import { createEmitter } from "../platform/emitter.ts";
 import { findEnvironment } from "../platform/environment.ts";
 import { failure } from "../platform/error.ts";
 import type { Presence, QueuedEvent, Status, ToTab, Word } from "../protocol/hub.ts";
-import { type LifeCycle, watchLifeCycle } from "../platform/life-cycle.ts";
-import { type Freshness, NOTICE_WAIT_MS, type ViewClient, type ViewNotice } from "./for-views.ts";
-import { createFreshnessWatch } from "./freshness.ts";
+import { type ConfirmedMessage, keyOf, type NoticeMessage, type OfferMessage } from "../protocol/wire.ts";
+import { confirmedOf } from "../protocol/words.ts";
+import { createTabs, type Tabs } from "../tabs/tabs.ts";
+import type { Confirmed, Connect, Delivery, Events, WithdrawReason } from "../types.ts";
+import { deadlinesOf } from "./deadlines.ts";
+import { createRequests } from "./defer-requests.ts";
+import { createDelivery, type Shown } from "./delivery.ts";
+import { NOTICE_WAIT_MS, type ViewClient, type ViewNotice } from "./for-views.ts";
 import { createOfferHandlers } from "./offers.ts";
+import { createPage } from "./page.ts";
 import { type Pending, rejectPending, reportSaved, settlePending } from "./pending.ts";
 import { whenReady } from "./ready.ts";
 import { detectInvalidToken, detectRejectedToken } from "./rejected-token.ts";
 import { createRequester } from "./requester.ts";
-import { createTabs, type Tabs } from "../tabs/tabs.ts";
+import { recordProgress } from "./tab-progress.ts";
 import { createTracker } from "./tracker.ts";
-import type { Confirmed, Connect, Delivery, Events, WithdrawReason } from "../types.ts";
-import { isOutdated, latestSequence, recordProgress } from "./tab-progress.ts";
-import { createUsage } from "./usage.ts";
 import { usesCap, type ViewListener } from "./view-gate.ts";
 import { createAllows, isAllowed } from "./when.ts";
-import { type ConfirmedMessage, keyOf, type NoticeMessage, type OfferMessage } from "../protocol/wire.ts";
-import { confirmedOf } from "../protocol/words.ts";
 
 /** How long a view may be away, and come back, before others are let in. */
 const UNHEARD_MS = 1_000;
@@ -45,21 +43,36 @@ export const connect: Connect = (options) => {
   let canDefer: boolean | undefined;
   const pending: Pending = new Map();
   let said = 0;
-  let visible = options.visible ?? "page";
   let isSeen: boolean | undefined;
   /** The device has no connection that is known to be alive, though it counts as open. */
   let isResting: boolean | undefined;
-  const usage = createUsage(environment);
   const serverClock = createServerClock(environment);
-  const freshness = createFreshnessWatch(environment, () => {
-    removeEnded();
-    tabs?.post(presence());
-    emit("change");
+  const page = createPage(environment, options.visible ?? "page", {
+    onReport: (fields) => tabs?.post({ ...presence(), ...fields }),
+    onVisibility: (hasReturned) => looked(hasReturned),
+    onSleep() {
+      removeEnded();
+      tabs?.post(presence());
+      emit("change");
+    },
+    onLeave() {
+      if (engage.user) usage.save();
+      tabs?.leave();
+    },
+    onRestore(isAnswered) {
+      for (const [key, shown] of screen) {
+        const offer = shown.offer();
+        if (offer && isAnswered(offer)) withdraw(key, "moved");
+      }
+      removeEnded();
+      tabs?.back();
+      engage.look();
+    },
   });
+  const { usage } = page;
   /** None before somebody listens: what is made while something is rendered may never be used. */
   let tabs: Tabs | undefined;
-  let page: LifeCycle | undefined;
-  let sequenceAtUnload = 0;
+  let endTimer: unknown;
   let isClosed = false;
 
   const refresh = (): void => {
@@ -69,20 +82,8 @@ export const connect: Connect = (options) => {
     emit("change");
   };
 
-  const isPageVisible = (): boolean => (visible === "page" ? !!page?.isVisible() : visible);
-  /** The result of `isPageVisible` at the last change. */
-  let wasPageVisible = false;
-
   /** Who doesn't listen shows nothing: others shall. */
-  const isVisible = (): boolean => (has("offer") || has("notice")) && isPageVisible();
-
-  /** Another listener to the page's return can run before the client's own. */
-  const currentFreshness = (): Freshness => {
-    const current = freshness.current();
-    return current === "confirmed" && page && !wasPageVisible && isPageVisible() ? "returned" : current;
-  };
-
-  let endTimer: unknown;
+  const isVisible = (): boolean => (has("offer") || has("notice")) && page.isVisible();
 
   const watchEnds = (): void => {
     clearTimeout(endTimer as never);
@@ -101,7 +102,7 @@ export const connect: Connect = (options) => {
     watchEnds();
   };
 
-  const watchClock = (): void => freshness.setWatching(!isClosed && page?.pageState() === "live" && isVisible() && (engage.state.name === "open" || screen.size > 0));
+  const watchClock = (): void => page.watchClock(isVisible() && (engage.state.name === "open" || screen.size > 0));
 
   /** How this page is; `whole`: to one that knows nothing of it. */
   const presence = (whole?: boolean): Presence => {
@@ -110,7 +111,7 @@ export const connect: Connect = (options) => {
     const waiting = [...queue.keys(), ...[...screen.keys()].filter((key) => screen.get(key)?.isWaiting() || usage.isUnattended(key))];
     const unanswered = whole && { open, words, events: tracker.unanswered(), requested: requester.unanswered() };
     isSeen = isVisible() && !isClosed;
-    return { type: "here", visible: isSeen, ...usage.times(), isReleased: visible === false || isClosed, doubt: freshness.doubt(), open: [], words: [], waiting, requests: [...requests.values()], device: engage.device, ...unanswered };
+    return { type: "here", visible: isSeen, ...page.presence(), open: [], words: [], waiting, requests: [...requests.values()], device: engage.device, ...unanswered };
   };
 
   /** Tells the device what is on the screen. Later: it may be in the midst of handing out something. */
@@ -139,73 +140,23 @@ export const connect: Connect = (options) => {
   /** Returns whether a delivery may be shown now. */
   const resume = (offer: OfferMessage, missing?: number): boolean => !(askToResume(offer, missing) && canDefer);
 
-  /** `record` returns whether the device must be told now. */
-  const noteUse = (record: () => boolean): void => {
-    if (!isClosed && isPageVisible() && record()) tabs?.post({ ...presence(), isBeat: true, isUse: true });
-  };
-  const noteInput = (): void => {
-    // The first input after a sleep can come before the timer.
-    freshness.current();
-    noteUse(usage.act);
-  };
-
-  const focused = (): void => {
-    usage.arrive();
-    tabs?.post({ ...presence(), isUse: true });
-  };
-
   /** The page's visibility has changed, or the app has begun or stopped to listen. */
-  const looked = (): void => {
-    const hasReturned = isPageVisible() && !wasPageVisible;
-    wasPageVisible = isPageVisible();
+  const looked = (hasReturned: boolean): void => {
     // Until the device says how it is: after a long sleep nobody knows what another one has shown.
     isResting = true;
     tabs?.flush(); // A hidden page can be frozen or killed without another event.
-    if (hasReturned) {
-      usage.arrive();
-      freshness.return();
-      removeEnded();
-    } else if (!wasPageVisible) freshness.hide();
+    removeEnded();
     watchClock();
     tabs?.post({ ...presence(), isUse: hasReturned });
-    engage.look();
-  };
-
-  const visibilityChanged = (): void => {
-    usage.preferWindow();
-    looked();
-  };
-
-  const left = (): void => {
-    if (engage.user) usage.save();
-    freshness.unload();
-    sequenceAtUnload = latestSequence(environment);
-    watchClock();
-    tabs?.leave();
-  };
-
-  const restored = (): void => {
-    usage.act();
-    wasPageVisible = isPageVisible();
-    freshness.return();
-    for (const [key, shown] of screen) {
-      const offer = shown.offer();
-      if (offer && isOutdated(environment, offer, sequenceAtUnload)) withdraw(key, "moved");
-    }
-    removeEnded();
-    tabs?.back();
     engage.look();
   };
 
   const listened = (): Tabs | undefined => {
     if (isClosed) return undefined;
     if (!tabs) {
-      const onOnline = (): void => tabs?.post(presence());
-      page = watchLifeCycle(environment, { onVisibility: visibilityChanged, onFocus: focused, onOnline, onInput: noteInput, onLeave: left, onRestore: restored });
-      wasPageVisible = isPageVisible();
-      usage.start(wasPageVisible);
-      tabs = createTabs(options, environment, { pageState: page.pageState, told, presence });
-    } else if (isSeen !== isVisible()) looked();
+      page.start();
+      tabs = createTabs(options, environment, { pageState: page.state, told, presence });
+    } else if (isSeen !== isVisible()) looked(false);
     show();
     return tabs;
   };
@@ -249,7 +200,7 @@ export const connect: Connect = (options) => {
         now,
         stands,
         deadlines: () => deadlinesOf(message, serverClock.now()),
-        acted: () => noteUse(usage.ack),
+        acted: page.noteAck,
         defer: (missing) => void (screen.get(key) === shown && setDeferred(shown.offer() || message, true, missing)),
         resume: (missing) => screen.get(key) === shown && resume(shown.offer() || message, missing),
         left(isForNow) {
@@ -285,7 +236,7 @@ export const connect: Connect = (options) => {
   /** Shows waiting offers, but only once the connection has caught up: another device may have shown them. */
   const show = (): void => {
     if (isAnnouncing) return;
-    while (engage.state.name === "open" && !isResting && queue.size && canShow() && currentFreshness() === "confirmed") {
+    while (engage.state.name === "open" && !isResting && queue.size && canShow() && page.freshness() === "confirmed") {
       const shown = next();
       if (!shown) return;
       isAnnouncing = true;
@@ -333,10 +284,9 @@ export const connect: Connect = (options) => {
   const status = (next: Status): void => {
     const before = JSON.stringify(engage.state);
     const { state, user, device, pending } = next;
-    isResting = !freshness.update(next) || next.isResting;
+    isResting = !page.update(next) || next.isResting;
     if (next.serverAheadMs !== undefined) serverClock.set(now() + next.serverAheadMs);
     canDefer = next.canDefer;
-    usage.update(next);
     Object.assign(engage, { state, user, device, pending });
     if (state.name === "closed") abandon(state.code);
     if (before !== JSON.stringify(state)) emit("state", state);
@@ -412,8 +362,9 @@ export const connect: Connect = (options) => {
       };
     },
     allows,
-    noteInput,
-    freshness: currentFreshness,
+    noteInput: page.noteInput,
+    freshness: page.freshness,
+    sleepCount: page.sleepCount,
     look() {
       released.clear();
       show();
@@ -421,16 +372,13 @@ export const connect: Connect = (options) => {
       // A `change` listener may call `look`, so an unconditional event would loop.
       if (recheckHeld()) emit("change");
     },
-    setVisible(next) {
-      visible = next;
-      visibilityChanged();
-    },
+    setVisible: page.setVisible,
     isVisible,
     disconnect: () => tabs?.disconnect(),
     reconnect: () => void (isClosed || tabs?.post({ type: "reconnect" })),
     async close() {
       isClosed = true;
-      page?.stop();
+      page.stop();
       const saved = tabs?.close();
       const { user, device, pending } = engage;
       status({ state: { name: "closed", code: "closed", reason: "closed" }, user, device, pending });

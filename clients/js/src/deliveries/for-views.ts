@@ -35,6 +35,8 @@ export type Freshness = "confirmed" | "returned" | "slept";
 export interface ViewClient extends Engage {
   /** Checks the clock, so call it just before a view opens. A change fires `change`. */
   freshness?(): Freshness;
+  /** The number of sleeps that the clock has revealed. */
+  sleepCount?(): number;
   /** Reports input that the client cannot notice itself, such as input inside a view. */
   noteInput?(): void;
 }

@@ -16,6 +16,7 @@ const AWAY_MAX_MS = 10_000;
 export interface FreshnessWatch {
   /** Checks the clock first. */
   current(): Freshness;
+  sleepCount(): number;
   /** The latest doubt, if there has been one. */
   doubt(): number | undefined;
   hide(): void;
@@ -33,6 +34,7 @@ export function createFreshnessWatch(environment: Found, onSleep: () => void): F
   const { now, random } = environment;
   let freshness: Freshness = "confirmed";
   let doubt: number | undefined;
+  let sleepCount = 0;
   let leftAt: number | undefined;
 
   const raise = (cause: Freshness): void => {
@@ -41,6 +43,7 @@ export function createFreshnessWatch(environment: Found, onSleep: () => void): F
   };
 
   const sleepWatch = createSleepWatch(environment, () => {
+    sleepCount++;
     raise("slept");
     onSleep();
   });
@@ -50,6 +53,7 @@ export function createFreshnessWatch(environment: Found, onSleep: () => void): F
       sleepWatch.check();
       return freshness;
     },
+    sleepCount: () => sleepCount,
     doubt: () => doubt,
     hide() {
       leftAt ??= now();

@@ -76,6 +76,8 @@ export interface ClientFacts {
   readonly isConnected: boolean;
   /** After a return to the foreground or a sleep, the server must confirm that the views are still due. */
   readonly freshness: "confirmed" | "returned" | "slept";
+  /** Rises with each sleep, also before the previous one was confirmed. */
+  readonly sleepCount: number;
   readonly isSignedOut: boolean;
   readonly isVisible: boolean;
 }

@@ -12,8 +12,7 @@ export interface ViewMemory {
   readonly notReadySince?: number | undefined;
   /** Since when the view has been on a visible screen without a break. */
   readonly visibleSince?: number | undefined;
-  /** The previous call already knew of the sleep. */
-  readonly hasSlept?: boolean | undefined;
+  readonly sleepCount?: number | undefined;
   readonly finishedAt?: number | undefined;
   readonly firstVisibleAt?: number | undefined;
   /** The view has been visible for {@link READ_MS} without a break. */
@@ -42,14 +41,13 @@ const since = (isTrue: boolean, before: number | undefined, now: number): number
 /** Brings the memory of a view up to date. */
 export function observe(view: ViewFacts, before: ViewMemory, facts: Facts): ViewMemory {
   const isWaiting = view.presence === "closed" ? !isReady(view, facts) : !belongs(view, facts);
-  const hasSlept = facts.freshness === "slept";
   // A sleep is a break, although the page stays visible and `now` may have stopped.
-  const unbrokenSince = hasSlept && !before.hasSlept ? undefined : before.visibleSince;
+  const unbrokenSince = facts.sleepCount === before.sleepCount ? before.visibleSince : undefined;
   const visibleSince = since(view.presence === "visible" && facts.isVisible, unbrokenSince, facts.now);
   return {
     notReadySince: since(isWaiting, before.notReadySince, facts.now),
     visibleSince,
-    hasSlept,
+    sleepCount: facts.sleepCount,
     finishedAt: since(view.isFinished, before.finishedAt, facts.now),
     firstVisibleAt: before.firstVisibleAt ?? visibleSince,
     wasRead: before.wasRead || (visibleSince !== undefined && facts.now - visibleSince >= READ_MS),

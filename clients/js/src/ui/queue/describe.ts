@@ -32,6 +32,7 @@ export function isBegun(delivery: ViewDelivery): boolean {
 export function describeClient(engage: ViewClient): ClientFacts {
   return {
     freshness: engage.freshness?.() ?? "confirmed",
+    sleepCount: engage.sleepCount?.() ?? 0,
     isConnected: engage.state.name === "open",
     isSignedOut: engage.state.name === "closed" || hasLeft(engage.state),
     isVisible: engage.isVisible(),
