@@ -23,6 +23,7 @@ export function openStream(environment: Found, url: string, events: WireEvents, 
   let isOver = false;
   /** The last post; none before the hello. */
   let posted: Promise<void> | undefined;
+  let postsPending = 0;
 
   const end = (code: string, reason: string): void => {
     if (isOver) return;
@@ -55,9 +56,10 @@ export function openStream(environment: Found, url: string, events: WireEvents, 
     }
   };
 
-  const say = async (messages: readonly ClientMessage[]): Promise<void> => {
+  const say = async (messages: readonly ClientMessage[], hasWaited: boolean): Promise<void> => {
     // What has no answer of its own is about this connection: after its end, it would be taken for news of the next one.
-    const left = messages.filter((one) => one.ref || !isOver);
+    // A release comes just before the end. Unless it has waited for another post, it leaves before any new connection.
+    const left = messages.filter((one) => one.ref || !isOver || (one.release && !hasWaited));
     const answer = left[0] && (await post("messages", { ...identity(), messages: left }));
     if (answer) events.came(messagesOf(await answer.text()));
   };
@@ -69,7 +71,11 @@ export function openStream(environment: Found, url: string, events: WireEvents, 
       if (!posted) {
         posted = Promise.resolve();
         listen(messages[0] as ClientMessage).catch(lost);
-      } else if (messages[0]) posted = posted.then(() => inTime(environment, POST_MS, say(messages))).catch(lost);
+      } else if (messages[0]) {
+        const hasWaited = postsPending++ > 0;
+        const sent = posted.then(() => inTime(environment, POST_MS, say(messages, hasWaited)));
+        posted = sent.catch(lost).finally(() => postsPending--);
+      }
       return posted;
     },
     async close() {
