@@ -70,7 +70,9 @@ function isOver(pass: Pass, view: View): boolean {
   // The server withdraws what the user has begun. Until then, they may finish it offline.
   if (!view.isBegun && !view.isFinished && isUp(pass, view.ttlLeftMs)) return true;
   // The clock may only have been set forward. The confirmation reveals that, and no new view opens before it.
-  if (isNew(view) && pass.facts.freshness !== "slept" && isUp(pass, view.opensWithinMs)) return true;
+  // A notice is best effort, so it is not worth that wait.
+  const awaitsServerTime = view.source === "delivery" && pass.facts.freshness === "slept";
+  if (isNew(view) && !awaitsServerTime && isUp(pass, view.opensWithinMs)) return true;
   // A settled message does not follow the user, but a tour continues on other pages.
   const isSettled = view.source === "notice" ? !!view.isAcked : view.isSettled;
   const isDone = view.isFinished || (isSettled && view.kind !== "tour");
