@@ -146,6 +146,7 @@ export function RendererView(props: RendererOptions & { readonly view: OpenView 
   const isAtBottom = slot === "bottom" || slot === "corner";
   // Above the keyboard, the view would cover the app's field. It cannot stay below it, because Android may shrink the window.
   const isHidden = isAtBottom && keyboardOwner === "app" && !view.subject.urgent;
+  useEffect(() => view.setYielding(isHidden), [view, isHidden]);
   // Except for a modal, the WebView is only as large as the view, so that touches beside it reach the app.
   const frame = !size || slot === "center" ? styles.fill : [styles.fitted, slot === "corner" && styles.corner, { height: size.height, marginBottom: offset }];
   return (

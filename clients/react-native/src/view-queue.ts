@@ -31,6 +31,8 @@ export interface OpenView {
   /** Whether the user has completed or dismissed the view. A thank-you message may still be on screen. */
   isFinished(): boolean;
   apply(event: ViewEvent): void;
+  /** Reports whether the view hides for the app's keyboard. That time does not count as seen. */
+  setYielding(isYielding: boolean): void;
   /** Sets the function that unlocks the controls of an urgent view. */
   onUnlock(listener: () => void): void;
   /** Closes the view without an ack. It is tried again on the next screen, or when the app returns. */
@@ -57,6 +59,7 @@ interface Entry {
 /** One appearance of a view, from its opening until it is hidden or closed. */
 interface Opening {
   readonly entry: Entry;
+  isYielding?: boolean;
   unlock?(): void;
 }
 
@@ -115,7 +118,7 @@ export function createViewQueue(
     return {
       ...facts,
       id,
-      presence,
+      presence: presence === "visible" && current?.isYielding ? "covered" : presence,
       wasSeen,
       wasActedOn,
       isFinished,
@@ -221,6 +224,11 @@ export function createViewQueue(
       isFinished: () => entry.isFinished,
       abandon: () => end(entry.isFinished ? "close" : "release"),
       apply: applyEvent,
+      setYielding(isYielding) {
+        if (isYielding === !!opening.isYielding) return;
+        opening.isYielding = isYielding;
+        runner.run();
+      },
       onUnlock(listener) {
         opening.unlock = listener;
       },
