@@ -12,6 +12,9 @@ export const chromium = {
 };
 
 export class WebView extends Component {
+  /** The types of the messages that the SDK has received. */
+  received = [];
+
   componentDidMount() {
     chromium.mounted.add(this);
     this.pending = this.load();
@@ -25,7 +28,11 @@ export class WebView extends Component {
   async load() {
     const context = await chromium.browser.newContext({ viewport: { width: 390, height: 844 }, isMobile: true, hasTouch: true, reducedMotion: "reduce" });
     const page = await context.newPage();
-    await page.exposeFunction("toHost", (data) => void (chromium.mounted.has(this) && this.props.onMessage({ nativeEvent: { data } })));
+    await page.exposeFunction("toHost", (data) => {
+      if (!chromium.mounted.has(this)) return;
+      this.props.onMessage({ nativeEvent: { data } });
+      this.received.push(JSON.parse(data).type);
+    });
     await page.evaluate("window.ReactNativeWebView = { postMessage: (text) => void toHost(text) }");
     this.page = page;
     if (chromium.isCrashing) this.props.onRenderProcessGone();
