@@ -356,3 +356,46 @@ test("a survey with data of step 0 may finish after its quota is filled", async 
   await host.tap("Skip");
   await host.last("complete");
 });
+
+test("a locked view ignores and reports input until the host unlocks it", async () => {
+  const host = await load();
+  const { page } = host;
+  await host.offer({ ...BANNER, kind: "modal" }, { urgent: true, locked: true });
+  await page.getByRole("alertdialog").waitFor();
+  await host.send({ type: "unlock", ...KEY, window: "another" });
+  await host.send({ type: "update", ...KEY, revision: 2, payload: { ...BANNER, kind: "modal", title: "Maintenance on Monday" } });
+  await page.locator(".panel:not(.arriving)").waitFor();
+  for (const name of ["button0", "button1", "close"]) {
+    const control = page.locator(`[name=${name}]`);
+    assert.ok(await control.isDisabled(), name);
+    const { x, y } = await control.boundingBox();
+    await page.touchscreen.tap(x + 10, y + 10);
+  }
+  for (const key of ["Tab", "Enter", "Escape"]) await page.keyboard.press(key);
+  await host.send({ type: "back" });
+  await host.fit();
+  const inputs = ["tap", "tap", "tap", "key", "key", "key"].map((kind) => ({ type: "input", kind, revision: 2 }));
+  assert.deepEqual(host.actions().slice(1), inputs);
+
+  host.messages.length = 0;
+  await host.send({ type: "unlock", ...KEY });
+  await host.tap("Later");
+  await host.last("closed");
+  assert.deepEqual(host.actions().map(({ type }) => type), ["dismiss", "closed"]);
+});
+
+test("a view stays locked when an edit changes its kind", async () => {
+  const host = await load();
+  await host.offer(BANNER, { urgent: true, locked: true });
+  await host.send({ type: "update", ...KEY, revision: 2, payload: { ...SURVEY, questions: [REASON] } });
+  assert.ok(await host.page.getByRole("textbox").isDisabled());
+  await host.send({ type: "unlock", ...KEY });
+  await host.page.getByRole("textbox").fill("Speed");
+});
+
+test("an urgent view is not locked for a host that cannot unlock it", async () => {
+  const host = await load();
+  await host.offer(BANNER, { urgent: true });
+  await host.tap("Later");
+  await host.last("dismiss");
+});

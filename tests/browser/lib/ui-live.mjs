@@ -26,8 +26,8 @@ export const visit = (page, url) =>
     dispatchEvent(new PopStateEvent("popstate"));
   }, url);
 
-/** Registers the hooks of a test file. */
-export function setUpViews() {
+/** Registers the hooks of a test file. `settings` are for the node. */
+export function setUpViews(settings) {
   let browser;
   let site;
   let userCount = 0;
@@ -37,7 +37,8 @@ export function setUpViews() {
   before(async () => {
     const nodes = [];
     [browser, site] = await Promise.all([openBrowser(), startPages({ nodes })]);
-    live.node = await startNode({ origins: [site.origin] });
+    Object.assign(live, { browser, site });
+    live.node = await startNode({ settings, origins: [site.origin] });
     nodes.push(live.node.url, live.node.url.replace("http", "ws"));
   });
   beforeEach(() => {
