@@ -90,8 +90,7 @@ for (const [place, transport] of PLACES) {
     await assertNextGoesTo(used);
   });
 
-  const todo = transport === "stream" && "a hidden page ends its stream, and the server then waits for the lease";
-  test(`a survey moves when the user turns to another screen during an app switch, and stays there: ${suffix}`, { todo }, async () => {
+  test(`a survey moves when the user turns to another screen during an app switch, and stays there: ${suffix}`, async () => {
     const { idle, used } = await openTwo(place, { transport });
     await beginSurvey(used);
     await used.setHidden(true);

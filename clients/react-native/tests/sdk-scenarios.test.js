@@ -137,6 +137,13 @@ class Server {
   }
 }
 
+let engage;
+
+function Probe() {
+  engage = useEngage();
+  return null;
+}
+
 async function play(steps) {
   const server = new Server();
   const appStateListeners = new Set();
@@ -153,11 +160,6 @@ async function play(steps) {
   const storage = { getString: (key) => stored.get(key), set: (key, value) => void stored.set(key, value) };
   let heldBack = [];
   let token = TOKEN;
-  let engage;
-  const Probe = () => {
-    engage = useEngage();
-    return null;
-  };
   const app = (screen) => (
     <EngageProvider url="http://engage.test" user="ann" getToken={() => token} storage={storage} screen={screen} when={({ id }) => !heldBack.includes(id)} onError={() => {}}>
       <Probe />

@@ -8,6 +8,7 @@ import { inTime } from "../platform/deadline.ts";
 import { createDeferrals } from "./deferrals.ts";
 import type { Device, DeviceEvents } from "./device-types.ts";
 import type { Found } from "../platform/environment.ts";
+import { createGraceTimer } from "./grace.ts";
 import { createEventQueue, type EventQueue } from "./event-queue.ts";
 import { buildHello } from "../protocol/hello.ts";
 import { ALL, type QueuedEvent } from "../protocol/hub.ts";
@@ -31,6 +32,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
   let screen = createScreen(outbox, tell);
   let state: State | undefined;
   const attention = createAttention(environment);
+  const grace = createGraceTimer(environment, () => rest());
   const serverClock = createServerClock(environment);
   /** The node has rejected a message that has no response. It may have been the token or the visibility, so both are sent again. */
   let mustRepeatToken = false;
@@ -196,7 +198,8 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
         }
         return failed(message.code, message.message, message.retry);
       case "withdraw":
-        return void (screen.release(message) && tell(ALL, message));
+        if (screen.release(message)) tell(ALL, message);
+        return rest();
       case "progress":
       case "update":
         return void (screen.change(message) && tell(ALL, message));
@@ -222,8 +225,11 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
 
   /** A browser has six connections to a host of HTTP/1.1, for all its tabs. A stream takes one for itself: not while nobody looks, and nothing is to be said. */
   const rest = (): void => {
+    if (state?.name !== "open" || state.transport !== "stream") return;
     const rests = line.phase() === "paused";
-    if (state?.name !== "open" || state.transport !== "stream" || rests !== (screen.isVisible() || unconfirmed() > 0)) return;
+    grace.update(screen.visibility() === "hidden");
+    const isNeeded = screen.isVisible() || unconfirmed() > 0 || (!rests && grace.isRunning() && screen.open().length > 0);
+    if (rests !== isNeeded) return;
     if (rests) return line.restart();
     line.rest();
     status();
@@ -317,6 +323,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     async close() {
       clearTimeout(pumpTimer as never);
       deferrals.reset();
+      grace.update(false);
       line.finish("closed", "");
       await inTime(environment, CLOSE_MS, store.flushed()).catch(() => {});
     },
