@@ -117,6 +117,7 @@ fn for_version(item: Item, version: Version) -> Option<Item> {
 fn action_for_version(action: Action, version: Version) -> Option<Action> {
     match action {
         Action::Grant { .. } if !version.defers_deliveries() => None,
+        Action::OfferTiming(_) if !version.sends_offer_timing() => None,
         Action::Offer(mut offer) if !offer.fits_19_fields() && version < Version::OFFER_ROUNDS => {
             (offer.is_capped, offer.round) = (false, None);
             action_for_version(Action::Offer(offer), version)
@@ -135,13 +136,16 @@ fn action_for_version(action: Action, version: Version) -> Option<Action> {
         | Action::Close(_)
         | Action::Update { .. }
         | Action::Grant { .. }
-        | Action::PersonalUpdate { .. } => Some(action),
+        | Action::PersonalUpdate { .. }
+        | Action::OfferTiming(_) => Some(action),
     }
 }
 
 /// Estimates the encoded size of an item.
 fn estimated_size(item: &Item) -> usize {
     let content_bytes = match item {
+        // It must not begin a new message, because the edge reads it together with its offer.
+        Item::Do(Action::OfferTiming(_)) => return 0,
         Item::Welcome { acks, .. } | Item::Refused { acks, .. } => acks.len() * ITEM_BYTES,
         Item::Do(Action::Offer(offer)) => {
             offer.payload.0.len()

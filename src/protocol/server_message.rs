@@ -4,7 +4,7 @@
 use super::code::Code;
 use super::object::Object;
 use super::rejection::Rejection;
-use crate::ledger::model::effect::{Offer, Resume, WithdrawReason};
+use crate::ledger::model::effect::{Offer, OfferTiming, Resume, WithdrawReason};
 use crate::ledger::model::engagement::{Payload, Scope, SettleOn};
 use crate::ledger::model::ids::{ConnectionId, DeviceId, EngagementId, UserId, WindowId};
 use crate::ledger::model::reply::{AckReply, Confirm, RequestReply, State};
@@ -30,6 +30,7 @@ pub enum ServerMessage<'a> {
     Tracked { reference: Option<i64> },
     Requested { id: &'a EngagementId, result: &'static str, reference: Option<i64> },
     RequestedWhileBusy { id: &'a EngagementId, reference: Option<i64> },
+    TimedOffer(&'a Offer, OfferTiming),
 }
 
 /// The response to a hello.
@@ -129,7 +130,7 @@ impl ServerMessage<'_> {
     pub fn kind(&self) -> &'static str {
         match self {
             ServerMessage::Welcome(_) => "welcome",
-            ServerMessage::Offer(_) => "offer",
+            ServerMessage::Offer(_) | ServerMessage::TimedOffer(..) => "offer",
             ServerMessage::CaughtUp => "caught_up",
             ServerMessage::Confirm { .. } => "confirm",
             ServerMessage::Progress { .. } => "progress",
@@ -152,7 +153,7 @@ impl ServerMessage<'_> {
         const OVERHEAD_BYTES: usize = 320;
         let json = |json: Option<&Payload>| json.map_or(0, |json| json.0.len());
         let carried = match self {
-            ServerMessage::Offer(offer) => json(Some(&offer.payload)) + json(offer.data.as_ref()),
+            ServerMessage::Offer(offer) | ServerMessage::TimedOffer(offer, _) => json(Some(&offer.payload)) + json(offer.data.as_ref()),
             ServerMessage::Notice { payload, .. } | ServerMessage::Update { payload, .. } => json(Some(payload)),
             ServerMessage::Progress { data, .. } => json(*data),
             ServerMessage::CaughtUp => return r#"{"type":"caught_up"}"#.len(),
@@ -167,6 +168,10 @@ impl ServerMessage<'_> {
         match self {
             ServerMessage::Welcome(welcome) => write_welcome(&mut object, welcome),
             ServerMessage::Offer(offer) => write_offer(&mut object, offer),
+            ServerMessage::TimedOffer(offer, timing) => {
+                write_offer(&mut object, offer);
+                write_timing(&mut object, timing);
+            }
             ServerMessage::CaughtUp => {}
             ServerMessage::Confirm { confirm, reference } => write_confirm(&mut object, confirm, *reference),
             ServerMessage::Progress { id, window, step, data } => {
@@ -281,6 +286,18 @@ fn write_offer(object: &mut Object<'_>, offer: &Offer) {
         Some(Resume::Immediately) => object.word("resume", "immediately"),
         Some(Resume::AfterGrant) => object.word("resume", "after_grant"),
         None => {}
+    }
+}
+
+fn write_timing(object: &mut Object<'_>, timing: &OfferTiming) {
+    if timing.is_urgent {
+        object.number("urgent", true);
+    }
+    if let Some(ttl_left) = timing.ttl_left {
+        object.number("ttl_ms", ttl_left.0);
+    }
+    if timing.has_fixed_lifetime {
+        object.number("fixed_lifetime", true);
     }
 }
 

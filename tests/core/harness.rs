@@ -335,7 +335,9 @@ impl Harness {
     }
 
     pub fn lines(&self, effects: &[Effect]) -> Vec<String> {
-        effects.iter().map(|effect| format!("{}: {}", self.name(effect.connection), line(&effect.action))).collect()
+        // An offer's timing is no message of its own.
+        let messages = effects.iter().filter(|effect| !matches!(effect.action, Action::OfferTiming(_)));
+        messages.map(|effect| format!("{}: {}", self.name(effect.connection), line(&effect.action))).collect()
     }
 
     /// Returns the device name, followed by the connection number if the connection was replaced.
@@ -358,6 +360,7 @@ fn line(action: &Action) -> String {
         }
         Action::Withdraw { id, reason, .. } => format!("withdraw {id} {reason:?}"),
         Action::Grant { id, request, .. } => format!("grant {id} {request}"),
+        Action::OfferTiming(timing) => format!("{timing:?}"),
         Action::Window(_) => "window".to_string(),
         Action::CaughtUp => "caught up".to_string(),
         Action::Close(CloseReason::Replaced) => "close replaced".to_string(),

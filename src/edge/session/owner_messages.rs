@@ -9,7 +9,7 @@ use crate::edge::outbox::{Ending, Output};
 use crate::edge::visitor_limits::VisitorLimit;
 use crate::interfaces::session::{AttachRefused, Hold, Item};
 use crate::ledger::model::command::Key;
-use crate::ledger::model::effect::{Action, CloseReason};
+use crate::ledger::model::effect::{Action, CloseReason, Offer, OfferTiming};
 use crate::ledger::model::reply::{AckReply, RequestReply};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::window::Window;
@@ -35,16 +35,22 @@ pub struct EdgeContext<'a> {
 impl Session {
     /// Handles the owner's items for the current attempt.
     pub fn take(&mut self, items: Vec<Item>, context: &EdgeContext<'_>, output: &mut Output) {
-        for item in items {
+        let mut items = items.into_iter();
+        while let Some(item) = items.next() {
             if self.owner().is_none() {
                 break;
             }
-            self.handle_item(item, context, output);
+            let timing = match items.as_slice().first() {
+                Some(Item::Do(Action::OfferTiming(timing))) => *timing,
+                _ => OfferTiming::default(),
+            };
+            self.handle_item(item, timing, context, output);
         }
         self.is_resuming = false;
     }
 
-    fn handle_item(&mut self, item: Item, context: &EdgeContext<'_>, output: &mut Output) {
+    /// Handles one item. `timing` applies if it is an offer.
+    fn handle_item(&mut self, item: Item, timing: OfferTiming, context: &EdgeContext<'_>, output: &mut Output) {
         match item {
             Item::Welcome { window, at, acks } => {
                 self.mark_attached();
@@ -76,12 +82,13 @@ impl Session {
             Item::Answer { number, reply } => self.handle_response(number, reply, context, output),
             Item::NotTaken { number } => self.handle_rejected_request(number, output),
             Item::Noted { key, step, hold } => self.held.noted(&key, step, hold),
-            Item::Do(mut action) => {
-                if let Action::Offer(offer) = &mut action {
+            Item::Do(action) => match personalize::resolve(action) {
+                Action::Offer(mut offer) => {
                     offer.resume = offer.resume.filter(|_| self.can_defer);
+                    self.handle_offer(&offer, timing, context, output);
                 }
-                self.handle_action(&personalize::resolve(action), context, output);
-            }
+                action => self.handle_action(&action, context, output),
+            },
             Item::Notice { id, payload, at } => output.send(&ServerMessage::Notice { id: &id, payload: &payload, at }),
             // Only a user's token can be posted as a renewal.
             Item::Renew { .. } | Item::NewToken(_) if self.is_visitor || self.is_link() => {}
@@ -227,18 +234,21 @@ impl Session {
         output.send(&ServerMessage::Error(&refusal));
     }
 
+    fn handle_offer(&mut self, offer: &Offer, timing: OfferTiming, context: &EdgeContext<'_>, output: &mut Output) {
+        self.observe_time(offer.at, context);
+        if !self.held.offered(offer) {
+            counter!(names::SESSION_DROPPED_TOTAL, "reason" => "offered").increment(1);
+            return;
+        }
+        counter!(names::OFFERS_TOTAL).increment(1);
+        traces::offered(&self.user, offer);
+        output.send(&ServerMessage::TimedOffer(offer, timing));
+    }
+
     fn handle_action(&mut self, action: &Action, context: &EdgeContext<'_>, output: &mut Output) {
         match action {
-            Action::Offer(offer) => {
-                self.observe_time(offer.at, context);
-                if !self.held.offered(offer) {
-                    counter!(names::SESSION_DROPPED_TOTAL, "reason" => "offered").increment(1);
-                    return;
-                }
-                counter!(names::OFFERS_TOTAL).increment(1);
-                traces::offered(&self.user, offer);
-                output.send(&ServerMessage::Offer(offer));
-            }
+            // `handle_item` sends these two as one message.
+            Action::Offer(_) | Action::OfferTiming(_) => {}
             Action::Progress { id, window, step, data } => {
                 self.held.progressed(&Key { id: id.clone(), window: *window }, *step);
                 output.send(&ServerMessage::Progress { id, window: *window, step: *step, data: data.as_ref() });

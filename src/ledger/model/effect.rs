@@ -38,6 +38,19 @@ pub enum Action {
     Grant { id: EngagementId, window: WindowId, request: u32 },
     /// An `Update` of a personalised campaign.
     PersonalUpdate { id: EngagementId, window: WindowId, payload: Payload, revision: u64, values: Box<PersonalValues> },
+    /// Belongs to the `Offer` just before it, which the edge sends with these fields. Omitted if it has its default.
+    OfferTiming(OfferTiming),
+}
+
+/// How soon a screen must show an offer, and how long it may keep it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OfferTiming {
+    /// Whether the view goes ahead of all that are not urgent.
+    pub is_urgent: bool,
+    /// The time from the offer until the `ttl` ends.
+    pub ttl_left: Option<Millis>,
+    /// Whether no edit can postpone the offer's expiry.
+    pub has_fixed_lifetime: bool,
 }
 
 /// Each name in a campaign's `personalize`, with the user's value. `Debug` prints only the count.

@@ -41,7 +41,8 @@ impl Version {
     pub(crate) const ELEVENTH: Version = Version(11);
     /// Rule version 12: imported completions, a trigger's recorded properties, and tours that record their stops.
     pub(crate) const TWELFTH: Version = Version(12);
-    /// Rule version 13: replication overtakes large responses on a link.
+    /// Rule version 13: a delivery stays with its user, an offer reports its urgency and `ttl`, and replication overtakes
+    /// large responses on a link.
     pub(crate) const THIRTEENTH: Version = Version(13);
     /// The newest rule version that this build supports.
     pub const NEWEST: Version = Version::THIRTEENTH;
@@ -786,6 +787,11 @@ impl Version {
 impl Version {
     /// A link's receiver reassembles a large response separately, so other messages on its lane may interrupt it.
     pub(crate) fn interleaves_large_responses(self) -> bool {
+        self >= Version::THIRTEENTH
+    }
+
+    /// An offer is followed by its timing.
+    pub(crate) fn sends_offer_timing(self) -> bool {
         self >= Version::THIRTEENTH
     }
 }

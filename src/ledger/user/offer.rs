@@ -3,7 +3,8 @@
 use super::candidates::Candidate;
 use super::{Context, Delivery, Ending, OutcomeSubject, User};
 use crate::ledger::hooks;
-use crate::ledger::model::{Action, DeviceId, State};
+use crate::ledger::model::effect::OfferTiming;
+use crate::ledger::model::{Action, ConnectionId, DeviceId, State};
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 
 impl User {
@@ -57,13 +58,17 @@ impl User {
         if is_first || !context.settings.omits_repeated_offers {
             context.report(OutcomeKind::Offered, OutcomeSubject::delivery(delivery, Some(&candidate.device)));
         }
-        context.send(candidate.connection, self.offer_action(context, delivery, &candidate.device, delivery.offers));
+        self.send_offer(context, candidate.connection, delivery, &candidate.device, delivery.offers);
     }
 
-    /// Builds the message for the offer with this number.
-    pub fn offer_action(&self, context: &Context<'_>, delivery: &Delivery, device: &DeviceId, number: u32) -> Action {
+    /// Sends the offer with this number.
+    pub fn send_offer(&self, context: &mut Context<'_>, connection: ConnectionId, delivery: &Delivery, device: &DeviceId, number: u32) {
         let mut offer = Box::new(delivery.for_device(device).offer_message(number, context));
         hooks::personalize_offer(self, context, delivery, &mut offer);
-        Action::Offer(offer)
+        context.send(connection, Action::Offer(offer));
+        let timing = delivery.offer_timing(context);
+        if context.settings.version.sends_offer_timing() && timing != OfferTiming::default() {
+            context.send(connection, Action::OfferTiming(timing));
+        }
     }
 }

@@ -76,7 +76,7 @@ impl User {
                 held_count -= 1;
                 self.buffer.get_mut(index).release(&attach.device);
             } else {
-                context.send(attach.connection, self.offer_action(context, delivery, &attach.device, holder.offer));
+                self.send_offer(context, attach.connection, delivery, &attach.device, holder.offer);
             }
         }
     }

@@ -712,7 +712,7 @@ impl World {
                     let is_shown = is_over || screen.is_none_or(|screen| screen.contains(&(id.to_string(), *window)));
                     assert!(is_shown, "{id} was updated on a connection that does not show it");
                 }
-                Action::Grant { .. } | Action::Progress { .. } | Action::Window(_) | Action::CaughtUp => {}
+                Action::Grant { .. } | Action::Progress { .. } | Action::Window(_) | Action::CaughtUp | Action::OfferTiming(_) => {}
             }
         }
         for (id, totals) in &self.archived {

@@ -243,6 +243,9 @@ fn offer() -> Value {
         "repeats_after_ms": {"type": "integer", "minimum": 1, "description": "With `round`: the time after settling at which the campaign repeats. Absent if it does not repeat."},
         "ends_in_ms": {"type": "integer", "minimum": 0, "description": "Time until a banner, toast or modal must leave the screen, even if it has settled."},
         "variant": {"type": "string", "description": "ID of the user's variant. Absent unless the campaign has variants."},
+        "urgent": {"type": "boolean", "description": "Present and `true` if the priority is 100, and the engagement's own `window` or `ttl` is at most five minutes."},
+        "ttl_ms": {"type": "integer", "minimum": 0, "description": "Time from `at` until the `ttl` ends, when the view must leave the screen. Absent without a `ttl`."},
+        "fixed_lifetime": {"type": "boolean", "description": "Present and `true` if no edit can postpone the end that `expires_in_ms` gives."},
     });
     message(
         "offer",

@@ -6,7 +6,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::request::{Origin, Request};
 use super::settled::{CampaignDelivery, REVISED, Times};
 use crate::ledger::campaign::experiment::Arm;
-use crate::ledger::model::effect::{Offer, Resume};
+use crate::ledger::model::effect::{Offer, OfferTiming, Resume};
 use crate::ledger::model::engagement::{SettleOn, Targets};
 use crate::ledger::model::time::NEVER;
 use crate::ledger::model::{
@@ -15,6 +15,10 @@ use crate::ledger::model::{
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::answers::DataSource;
 use crate::ledger::user::{Context, Ending, Settled};
+
+/// A delivery is urgent if it has this priority, and a `window` or `ttl` of at most [`URGENT_LIFETIME_MAX`].
+const URGENT_PRIORITY: i8 = 100;
+const URGENT_LIFETIME_MAX: Millis = Millis(5 * 60_000);
 
 /// An unsettled delivery. The struct is kept small because many deliveries wait for offline users.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -437,6 +441,18 @@ impl Delivery {
             is_requested: self.is_requested,
             is_capped: has_cap && !self.is_seen() && context.settings.version >= Version::OFFER_ROUNDS,
             round: context.campaigns.round_for_visitors(&self.content).filter(|_| context.settings.version >= Version::OFFER_ROUNDS),
+        }
+    }
+
+    /// Returns the timing of an offer that is made now.
+    pub fn offer_timing(&self, context: &Context<'_>) -> OfferTiming {
+        let is_short = |span: Option<Millis>| span.is_some_and(|span| span <= URGENT_LIFETIME_MAX);
+        let has_short_lifetime = is_short(self.content.window()) || is_short(self.content.ttl());
+        OfferTiming {
+            is_urgent: self.content.priority() == URGENT_PRIORITY && has_short_lifetime,
+            ttl_left: self.ttl_ends_at(context.settings.version).map(|ends_at| ends_at.since(context.at)),
+            // A revision of a direct publish keeps the delivery's times, but an edit of a campaign changes them.
+            has_fixed_lifetime: !self.is_of_campaign(),
         }
     }
 
