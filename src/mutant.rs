@@ -205,6 +205,12 @@ mutants! {
     ImportIgnored,
     /// A merge loses the old ID's imported completion.
     MergeDropsImport,
+    /// An automatic reconnect makes its device the one used last.
+    ReconnectCountsAsUse,
+    /// The device used last loses its deliveries as soon as it hides or disconnects.
+    NoGracePeriod,
+    /// A delivery that has moved to an unattended device stays there.
+    UnattendedStays,
 }
 
 /// Environment variable that holds the name of the active mutant, or [`NONE`].

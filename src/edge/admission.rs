@@ -119,6 +119,8 @@ pub fn permit(access: Access, message: &ClientMessage) -> Result<(), Rejection> 
     let is_allowed_for_links = match message {
         ClientMessage::Track { .. } | ClientMessage::Token(_) | ClientMessage::Seen(_) => false,
         ClientMessage::Hello(_)
+        | ClientMessage::HelloWithUse(..)
+        | ClientMessage::Used
         | ClientMessage::Ack { .. }
         | ClientMessage::Visible(_)
         | ClientMessage::Ping { .. }

@@ -19,7 +19,7 @@ use super::tracking::{ClientEvent, Tracking};
 use super::wire::Violation;
 use crate::interfaces::session::DeviceMessage;
 use crate::ledger::model::command::Departure;
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::protocol::batch::Batch;
 use crate::protocol::client_message::{ClientMessage, Token};
 use crate::protocol::code::Code;
@@ -52,6 +52,7 @@ pub struct ClientHandler {
 /// A hello that has not been processed yet.
 struct PendingHello {
     hello: Hello,
+    idle: Option<Millis>,
     rest: Vec<Result<ClientMessage, Rejection>>,
     /// Set while the token's key is being fetched. Later messages wait in `rest`.
     key: Option<RefreshDone>,
@@ -157,13 +158,13 @@ impl ClientHandler {
         }
         let mut messages = messages.into_iter();
         if self.session.is_none() {
-            match messages.next() {
-                Some(Ok(ClientMessage::Hello(hello))) => {
+            match messages.next().map(|message| message.map(ClientMessage::into_hello)) {
+                Some(Ok(Some((hello, idle)))) => {
                     let key = hello.token.as_ref().and_then(|token| self.edge.keys.until_known(&token.0));
                     if key.is_some() {
                         self.queue().greeted();
                     }
-                    self.pending_hello = Some(PendingHello { hello: *hello, rest: messages.collect(), key, buffered_bytes: 0 });
+                    self.pending_hello = Some(PendingHello { hello, idle, rest: messages.collect(), key, buffered_bytes: 0 });
                     self.queue().wake();
                     return;
                 }
@@ -180,11 +181,11 @@ impl ClientHandler {
 
     /// Processes the waiting hello, if any.
     fn process_pending_hello(&mut self) {
-        let Some(PendingHello { hello, rest, .. }) = self.pending_hello.take() else { return };
+        let Some(PendingHello { hello, idle, rest, .. }) = self.pending_hello.take() else { return };
         if self.is_closing() {
             return;
         }
-        self.handle_hello(hello);
+        self.handle_hello(hello, idle);
         self.handle_messages(rest);
     }
 
@@ -206,10 +207,10 @@ impl ClientHandler {
         }
     }
 
-    fn handle_hello(&mut self, hello: Hello) {
+    fn handle_hello(&mut self, hello: Hello, idle: Option<Millis>) {
         let origin = HelloOrigin { connection: self.queue().id, bearer: self.bearer.as_ref(), wall_ms: clock::cluster_ms() };
         counter!(names::MESSAGES_RECEIVED_TOTAL, "type" => "hello").increment(1);
-        let session = match self.edge.open_session(self.queue(), hello, &origin) {
+        let session = match self.edge.open_session_with_use(self.queue(), hello, idle, &origin) {
             Ok(session) => session,
             Err(_) if self.is_closing() => return,
             Err(refusal) => {
@@ -251,12 +252,15 @@ impl ClientHandler {
             admission::permit(session.access, &message)?;
         }
         match message {
-            ClientMessage::Hello(_) => Err(Rejection::new(Code::BadMessage, "hello was already sent on this connection")),
+            ClientMessage::Hello(_) | ClientMessage::HelloWithUse(..) => {
+                Err(Rejection::new(Code::BadMessage, "hello was already sent on this connection"))
+            }
             ClientMessage::Ack { ack, reference } => Ok(Some(ClientRequest { said: DeviceMessage::Ack { ack, number: 0 }, reference })),
             ClientMessage::Request { id, reference } => {
                 Ok(Some(ClientRequest { said: DeviceMessage::Request { id, number: 0 }, reference }))
             }
             ClientMessage::Visible(visibility) => Ok(Some(DeviceMessage::Visible(visibility).into())),
+            ClientMessage::Used => Ok(Some(DeviceMessage::Used.into())),
             ClientMessage::Defer(defer) => Ok(Some(DeviceMessage::Defer(defer).into())),
             ClientMessage::Seen(id) => Ok(Some(DeviceMessage::Seen(id).into())),
             ClientMessage::Token(token) => {

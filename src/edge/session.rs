@@ -7,10 +7,12 @@
 //! - `owner_messages` handles messages from the owner.
 //! - `maintenance` handles timeouts and owner changes.
 //! - `probe` starts the lease of a holder that does not respond to a ping.
+//! - `last_use` remembers when the user last used the device.
 //! - `late_requests` handles requests left over after a merge.
 //! - `link` moves a link's connection to the target of a merge.
 
 pub mod held;
+mod last_use;
 mod late_requests;
 mod link;
 pub mod pending;
@@ -34,6 +36,7 @@ use crate::protocol::rejection::Rejection;
 use crate::telemetry::names;
 
 use held::HeldDeliveries;
+use last_use::LastUse;
 use pending::Pending;
 
 pub use maintenance::ShardObservation;
@@ -57,6 +60,8 @@ pub struct Session {
     issued_at: u64,
     /// The visibility that the device last reported.
     visibility: Visibility,
+    /// `None` if the client does not report use.
+    last_use: Option<LastUse>,
     /// The hello, until the owner responds to it.
     hello: Option<Box<Hello>>,
     /// Number of attaches so far. Messages for an earlier attempt are ignored.
@@ -169,6 +174,7 @@ impl Session {
             tags,
             issued_at,
             visibility,
+            last_use: None,
             hello: Some(Box::new(Hello { acks, open, revisions, hello_acks, received_at: now, is_welcomed: false })),
             attempt: 0,
             stage: if visitor.is_some() { Stage::AwaitingMerge } else { Stage::Detached { retry_at: now } },
@@ -250,7 +256,8 @@ impl Session {
         self.stage = Stage::Attaching { owner, since: now };
         self.requested_owner = Some(owner);
         let attach = Attach {
-            visibility: self.visibility,
+            // Only a client that reports use has a grace period to give up.
+            visibility: if self.last_use.is_some() { self.visibility } else { self.visibility.without_release() },
             max_in_flight: self.max_in_flight,
             context: self.context.clone(),
             tags: self.tags.clone(),
@@ -267,7 +274,9 @@ impl Session {
             None => (self.pending.count_in(self.held.report(attach)), "again"),
         };
         counter!(names::SESSION_ATTACHES_TOTAL, "greeting" => greeting).increment(1);
-        ToOwner::Attach { user: self.user.clone(), attempt: self.attempt(), attach: Box::new(attach), said: self.pending.said() }
+        let mut messages = self.pending.said();
+        messages.extend(self.idle_message(now));
+        ToOwner::Attach { user: self.user.clone(), attempt: self.attempt(), attach: Box::new(attach), said: messages }
     }
 
     /// Handles client messages. At most `pending_max` requests may await a response.
@@ -278,8 +287,10 @@ impl Session {
         }
         let mut messages = Vec::with_capacity(requests.len());
         for ClientRequest { said: message, reference } in requests {
-            if let DeviceMessage::Visible(visibility) = message {
-                self.visibility = visibility;
+            match message {
+                DeviceMessage::Visible(visibility) => self.visibility = self.visibility.followed_by(visibility),
+                DeviceMessage::Used => self.record_use(now),
+                _ => {}
             }
             if message.number().is_none() {
                 messages.push(message);

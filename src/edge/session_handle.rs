@@ -17,6 +17,7 @@ use crate::interfaces::owners::Owner;
 use crate::interfaces::session::{Item, ToEdge, ToOwner};
 use crate::ledger::model::command::Departure;
 use crate::ledger::model::ids::{ConnectionId, ShardId};
+use crate::ledger::model::time::Millis;
 use crate::ledger::targeting::tags::Tags;
 use crate::owner::edge_sender::{EdgeSender, NotDelivered};
 use crate::protocol::rejection::Rejection;
@@ -42,9 +43,9 @@ pub struct SessionHandle {
 
 impl SessionHandle {
     /// Creates the handle for an admitted hello. The first [`SessionHandle::maintain`] sends the attach.
-    pub(super) fn new(routes: Arc<Routes>, outbox: Arc<dyn Outbox>, admitted: Admitted) -> Arc<SessionHandle> {
+    pub(super) fn new(routes: Arc<Routes>, outbox: Arc<dyn Outbox>, admitted: Admitted, idle: Option<Millis>) -> Arc<SessionHandle> {
         let (connection, shard) = (admitted.attach.connection, routes.owners.shard_of(&admitted.user));
-        let session = Mutex::new(Session::new(admitted, clock::monotonic()));
+        let session = Mutex::new(Session::new(admitted, clock::monotonic()).with_idle_time(idle));
         Arc::new_cyclic(|me| SessionHandle {
             connection,
             shard: AtomicU16::new(shard.0),

@@ -17,6 +17,7 @@ use crate::interfaces::owners::Owner;
 use crate::interfaces::session::{ToEdge, ToOwner};
 use crate::ledger::model::command::Departure;
 use crate::ledger::model::ids::{ConnectionId, DeviceId, ShardId, UserId};
+use crate::ledger::model::time::Millis;
 use crate::protocol::token::Access;
 use crate::telemetry::names;
 use crate::util::clock;
@@ -45,7 +46,12 @@ impl Sessions {
 
     /// Opens a session for an admitted hello, and attaches it as soon as its shard has an owner.
     pub fn open(&self, outbox: Arc<dyn Outbox>, admitted: Admitted) -> Arc<SessionHandle> {
-        let handle = SessionHandle::new(Arc::clone(&self.routes), outbox, admitted);
+        self.open_with_use(outbox, admitted, None)
+    }
+
+    /// Like [`Sessions::open`], with the hello's `idle_ms`.
+    fn open_with_use(&self, outbox: Arc<dyn Outbox>, admitted: Admitted, idle: Option<Millis>) -> Arc<SessionHandle> {
+        let handle = SessionHandle::new(Arc::clone(&self.routes), outbox, admitted, idle);
         // Insert before looking up the owner, so that the maintenance task sees the session if the owner changes.
         self.handles.insert(handle.connection, Arc::clone(&handle));
         handle.maintain_now();
@@ -163,7 +169,17 @@ pub struct OpenSession {
 impl OpenSession {
     /// Opens a session for an admitted hello.
     #[must_use]
-    pub fn attach(sessions: &Arc<Sessions>, queue: &Arc<ClientQueue>, mut admitted: Admitted) -> OpenSession {
+    pub fn attach(sessions: &Arc<Sessions>, queue: &Arc<ClientQueue>, admitted: Admitted) -> OpenSession {
+        OpenSession::attach_with_use(sessions, queue, admitted, None)
+    }
+
+    /// Like [`OpenSession::attach`], with the hello's `idle_ms`.
+    pub(super) fn attach_with_use(
+        sessions: &Arc<Sessions>,
+        queue: &Arc<ClientQueue>,
+        mut admitted: Admitted,
+        idle: Option<Millis>,
+    ) -> OpenSession {
         // The client may have abandoned this connection and opened another before the hello arrived.
         admitted.attach.waited = queue.hello_waited(clock::monotonic_ms());
         queue.renew(admitted.expires_at_ms);
@@ -172,7 +188,7 @@ impl OpenSession {
         let (user, device, issued_at) = (admitted.user.clone(), admitted.attach.device.clone(), admitted.attach.issued_at);
         let access = admitted.access;
         let outbox: Arc<dyn Outbox> = queue.clone();
-        let handle = sessions.open(outbox, admitted);
+        let handle = sessions.open_with_use(outbox, admitted, idle);
         OpenSession { user, device, issued_at, access, departure: Departure::Lost, handle, sessions: Arc::clone(sessions) }
     }
 }

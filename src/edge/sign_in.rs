@@ -15,6 +15,7 @@ use super::sessions::OpenSession;
 use crate::interfaces::calls::CallError;
 use crate::ledger::model::command::{Ack, By};
 use crate::ledger::model::ids::UserId;
+use crate::ledger::model::time::Millis;
 use crate::protocol::client_message::Token;
 use crate::protocol::hello::Hello;
 use crate::protocol::rejection::Rejection;
@@ -29,6 +30,17 @@ impl Edge {
     /// The [`Rejection`] to send before the connection is closed. If a limit turns the client away, the connection is
     /// already closing with a `bye`.
     pub fn open_session(&self, queue: &Arc<ClientQueue>, hello: Hello, origin: &HelloOrigin<'_>) -> Result<OpenSession, Rejection> {
+        self.open_session_with_use(queue, hello, None, origin)
+    }
+
+    /// Like [`Edge::open_session`], with the hello's `idle_ms`.
+    pub(crate) fn open_session_with_use(
+        &self,
+        queue: &Arc<ClientQueue>,
+        hello: Hello,
+        idle: Option<Millis>,
+        origin: &HelloOrigin<'_>,
+    ) -> Result<OpenSession, Rejection> {
         let verifier = self.keys.verifier_for(hello.token.as_ref().map(|token| token.0.as_str()));
         let visitor_token = hello.visitor_token.clone();
         let mut admitted = admission::admit(&verifier, hello, origin)?;
@@ -40,7 +52,7 @@ impl Edge {
             admitted.visitor = self.verify_visitor(&token, origin.wall_ms).filter(|visitor| visitor.user != admitted.user).map(Box::new);
         }
         let merge = VisitorMerge::of(&admitted);
-        let session = OpenSession::attach(&self.sessions, queue, admitted);
+        let session = OpenSession::attach_with_use(&self.sessions, queue, admitted, idle);
         if let Some(merge) = merge {
             // The hello times out after the whole request timeout.
             let timeout = Duration::from_millis(self.limits.request_timeout_ms / 2);

@@ -53,6 +53,10 @@ pub enum DeviceMessage {
         id: EngagementId,
         number: u64,
     },
+    /// The user has used the device.
+    Used,
+    /// The time since the user last used the device. Every attach of a client that reports use has it, and nothing else.
+    Idle(Millis),
 }
 
 impl DeviceMessage {
@@ -68,6 +72,7 @@ impl DeviceMessage {
         match self {
             DeviceMessage::Defer(_) => version.defers_deliveries(),
             DeviceMessage::Request { .. } => version >= Version::REQUESTS,
+            DeviceMessage::Used | DeviceMessage::Idle(_) => version >= Version::USE_REPORTS,
             DeviceMessage::Ack { .. }
             | DeviceMessage::Dismiss { .. }
             | DeviceMessage::Visible(_)
@@ -76,10 +81,12 @@ impl DeviceMessage {
         }
     }
 
-    /// Downgrades the message for a node before rule version 8.
+    /// Downgrades the message for a node of `version`.
     #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     fn downgrade(&mut self, version: Version) {
         match self {
+            DeviceMessage::Visible(visibility) => *visibility = visibility.for_version(version),
+            _ if version >= Version::OFFLINE_ANSWERS => {}
             DeviceMessage::Defer(defer) => defer.missing_step = 0,
             DeviceMessage::Ack { ack, number } if ack.is_dismiss => {
                 let key = ack.key();
@@ -91,10 +98,11 @@ impl DeviceMessage {
             }
             DeviceMessage::Ack { ack, .. } => ack.revision = 0,
             DeviceMessage::Dismiss { .. }
-            | DeviceMessage::Visible(_)
             | DeviceMessage::Seen(_)
             | DeviceMessage::DismissWithData { .. }
-            | DeviceMessage::Request { .. } => {}
+            | DeviceMessage::Request { .. }
+            | DeviceMessage::Used
+            | DeviceMessage::Idle(_) => {}
         }
     }
 
@@ -106,7 +114,9 @@ impl DeviceMessage {
             | DeviceMessage::Dismiss { number, .. }
             | DeviceMessage::DismissWithData { number, .. }
             | DeviceMessage::Request { number, .. } => Some(*number),
-            DeviceMessage::Visible(_) | DeviceMessage::Seen(_) | DeviceMessage::Defer(_) => None,
+            DeviceMessage::Visible(_) | DeviceMessage::Seen(_) | DeviceMessage::Defer(_) | DeviceMessage::Used | DeviceMessage::Idle(_) => {
+                None
+            }
         }
     }
 
@@ -127,13 +137,23 @@ impl DeviceMessage {
         matches!(self, DeviceMessage::Request { .. })
     }
 
+    /// Returns the time of an `Idle` message.
+    pub(crate) fn idle(&self) -> Option<Millis> {
+        if let DeviceMessage::Idle(idle) = self { Some(*idle) } else { None }
+    }
+
     /// Returns the delivery that is acked or dismissed.
     #[must_use]
     pub fn key(&self) -> Option<Key> {
         match self {
             DeviceMessage::Ack { ack, .. } => Some(ack.key()),
             DeviceMessage::Dismiss { key, .. } | DeviceMessage::DismissWithData { key, .. } => Some(key.clone()),
-            DeviceMessage::Request { .. } | DeviceMessage::Visible(_) | DeviceMessage::Seen(_) | DeviceMessage::Defer(_) => None,
+            DeviceMessage::Request { .. }
+            | DeviceMessage::Visible(_)
+            | DeviceMessage::Seen(_)
+            | DeviceMessage::Defer(_)
+            | DeviceMessage::Used
+            | DeviceMessage::Idle(_) => None,
         }
     }
 
@@ -144,7 +164,12 @@ impl DeviceMessage {
             DeviceMessage::Ack { ack, .. } => Command::Ack { user, by, ack },
             DeviceMessage::Dismiss { key: Key { id, window }, .. } => Command::Dismiss { user, by, id, window },
             DeviceMessage::DismissWithData { key, data, .. } => Command::DismissWithData { user, by, key, data },
-            DeviceMessage::Visible(_) | DeviceMessage::Seen(_) | DeviceMessage::Defer(_) | DeviceMessage::Request { .. } => return None,
+            DeviceMessage::Visible(_)
+            | DeviceMessage::Seen(_)
+            | DeviceMessage::Defer(_)
+            | DeviceMessage::Request { .. }
+            | DeviceMessage::Used
+            | DeviceMessage::Idle(_) => return None,
         })
     }
 
@@ -158,7 +183,9 @@ impl DeviceMessage {
             | DeviceMessage::Visible(_)
             | DeviceMessage::Seen(_)
             | DeviceMessage::Defer(_)
-            | DeviceMessage::Request { .. } => 0,
+            | DeviceMessage::Request { .. }
+            | DeviceMessage::Used
+            | DeviceMessage::Idle(_) => 0,
         }
     }
 }
@@ -254,9 +281,10 @@ impl ToOwner {
         match &mut self {
             ToOwner::Attach { said: messages, .. } | ToOwner::Said { said: messages, .. } | ToOwner::Posted { said: messages, .. } => {
                 messages.retain(|message| message.is_supported_by(version));
-                messages.iter_mut().filter(|_| version < Version::OFFLINE_ANSWERS).for_each(|message| message.downgrade(version));
+                messages.iter_mut().for_each(|message| message.downgrade(version));
             }
-            ToOwner::Gone { .. } | ToOwner::Renew { .. } | ToOwner::NewToken { .. } | ToOwner::RevokeLinks { .. } => {}
+            ToOwner::Gone { departure, .. } => *departure = departure.for_version(version),
+            ToOwner::Renew { .. } | ToOwner::NewToken { .. } | ToOwner::RevokeLinks { .. } => {}
         }
         match self {
             ToOwner::NewToken { user, device, token } if !version.forwards_whole_token() => {
@@ -274,11 +302,16 @@ impl ToOwner {
         }
     }
 
-    /// Adds a transit delay to the age of an attach.
+    /// Adds a transit delay to the age of an attach, and to its idle time.
     #[must_use]
     pub fn after(mut self, delay: Millis) -> ToOwner {
-        if let ToOwner::Attach { attach, .. } = &mut self {
+        if let ToOwner::Attach { attach, said: messages, .. } = &mut self {
             attach.waited = Millis(attach.waited.0.saturating_add(delay.0));
+            for message in messages {
+                if let DeviceMessage::Idle(idle) = message {
+                    *idle = Millis(idle.0.saturating_add(delay.0));
+                }
+            }
         }
         self
     }
@@ -325,7 +358,7 @@ pub enum Item {
     Visible(Visibility),
     /// Nothing is waiting for this hello, so the client may be welcomed before its commit. A `Welcome` still follows.
     EarlyWelcome { window: Window, at: LedgerTime },
-    /// Another device has connected or become visible. If this one holds a delivery, it must prove that it is still there.
+    /// Another device could show this one's deliveries. If this one holds any, it must prove that it is still there.
     Probe,
     /// The response to a request for a campaign.
     Requested { number: u64, reply: RequestReply },
@@ -333,6 +366,8 @@ pub enum Item {
     FollowMerge(UserId),
     /// Closes the connection if its link is revoked.
     RevokeLink(LinkRevocation),
+    /// The device posted a use. The owner reports it to the ledger.
+    Used,
 }
 
 /// Whether a device still holds a delivery after its ack or dismiss.

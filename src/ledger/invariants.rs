@@ -26,6 +26,16 @@ fn ensure(condition: bool, what: impl Fn() -> String) -> Result<(), InvariantVio
     if condition { Ok(()) } else { Err(InvariantViolation(what())) }
 }
 
+fn check_grace_periods(user: &User) -> Result<(), InvariantViolation> {
+    for device in user.devices.iter() {
+        let Some(period) = device.usage.grace_period else { continue };
+        let may_have_one = device.usage.is_reported && user.devices.is_used_last(&device.id) && !device.is_visible();
+        ensure(may_have_one, || format!("device {} has a grace period, but is visible or was not used last", device.id))?;
+        ensure(!period.has_closed || !device.is_attached(), || format!("device {} is both closed and attached", device.id))?;
+    }
+    Ok(())
+}
+
 impl Ledger {
     /// Checks all invariants. This scans every user.
     ///
@@ -124,6 +134,7 @@ impl Ledger {
         let records: Vec<Settled> = user.settled.iter().collect();
         self.check_windows(user, &records)?;
         self.check_bounds(user)?;
+        check_grace_periods(user)?;
         for delivery in user.buffer.iter() {
             self.check_delivery(user, delivery)
                 .map_err(|InvariantViolation(what)| InvariantViolation(format!("delivery {}: {what}", delivery.id())))?;
@@ -248,6 +259,9 @@ impl Ledger {
             responses: &mut Vec::new(),
             bytes_left: 0,
         };
+        for device in user.devices.iter() {
+            ensure(!user.must_be_asked(&context, device), || format!("device {} was not asked to report its next use", device.id))?;
+        }
         let candidates = user.candidates();
         for delivery in user.buffer.iter() {
             let found = user.find_candidate(&candidates, delivery, &context);

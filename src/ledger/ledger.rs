@@ -154,6 +154,7 @@ impl Ledger {
         user.pass_time(&mut context);
         let result = change(user, &mut context);
         user.make_offers(&mut context);
+        user.ask_for_use(&mut context);
         user.update_unseen_timers(&context);
         user.drop_unused_state(self.settings.version);
         deliveries::mark_visited(user, &context);

@@ -5,10 +5,12 @@ use std::sync::Arc;
 use super::edge_sender::{EdgeSender, NotDelivered};
 use super::work::AttachRequest;
 use crate::interfaces::peers::NodeId;
-use crate::interfaces::session::{Attempt, Item, ToEdge};
+use crate::interfaces::session::{Attempt, DeviceMessage, Item, ToEdge};
 use crate::ledger::model::command::{By, Visibility};
 use crate::ledger::model::engagement::Targets;
 use crate::ledger::model::ids::{ConnectionId, DeviceId, ShardId};
+use crate::ledger::model::time::Millis;
+use crate::util::clock;
 
 /// A connection that an edge asked to attach. If it is dropped without being released, its actor has died, and the drop
 /// asks the edge to re-attach.
@@ -31,7 +33,9 @@ pub struct AttachedConnection {
     pub visibility: Visibility,
     /// A `Visible` command is in flight.
     pub is_telling: bool,
-    /// Per-user sequence numbers that order when connections became visible and when they connected.
+    /// When the user last used the device or made it visible, by [`use_time_ms`].
+    used_at_ms: i64,
+    /// Per-user sequence numbers that order those uses and when connections connected.
     visible_order: u64,
     connect_order: u64,
 }
@@ -39,7 +43,8 @@ pub struct AttachedConnection {
 impl AttachedConnection {
     /// Creates the entry for an attach that is about to be proposed.
     pub fn new(shard: ShardId, request: &AttachRequest) -> AttachedConnection {
-        let AttachRequest { node, sender, term, attempt, attach, .. } = request;
+        let AttachRequest { node, sender, term, attempt, attach, said: messages } = request;
+        let idle = messages.iter().find_map(DeviceMessage::idle).unwrap_or_default();
         AttachedConnection {
             connection: attach.connection,
             device: attach.device.clone(),
@@ -53,6 +58,7 @@ impl AttachedConnection {
             issued_at: attach.issued_at,
             visibility: attach.visibility,
             is_telling: false,
+            used_at_ms: use_time_ms(idle),
             visible_order: 0,
             connect_order: 0,
         }
@@ -98,6 +104,11 @@ impl AttachedConnection {
         };
         reattach.send()
     }
+}
+
+/// Returns the time of a use on the monotonic clock. It is negative for a use before that clock began.
+fn use_time_ms(idle: Millis) -> i64 {
+    0_i64.saturating_add_unsigned(clock::monotonic_ms()).saturating_sub_unsigned(idle.0)
 }
 
 impl std::fmt::Debug for AttachedConnection {
@@ -162,6 +173,7 @@ impl AttachedConnections {
             Some(index) => {
                 // A re-attach keeps the device's position in both orders.
                 (attached.connect_order, attached.visible_order) = (self.all[index].connect_order, self.all[index].visible_order);
+                attached.used_at_ms = self.all[index].used_at_ms;
                 std::mem::replace(&mut self.all[index], attached).leave();
             }
             None => {
@@ -219,28 +231,42 @@ impl AttachedConnections {
 
     /// Records a device's visibility. Returns whether a `Visible` command must be proposed now.
     pub fn show(&mut self, connection: ConnectionId, visibility: Visibility) -> bool {
-        let order = self.order + 1;
         let Some(attached) = self.get_mut(connection) else { return false };
-        let became_visible = visibility == Visibility::Visible && attached.visibility == Visibility::Hidden;
-        attached.visibility = visibility;
-        if became_visible {
-            attached.visible_order = order;
-        }
+        let became_visible = visibility == Visibility::Visible && attached.visibility != Visibility::Visible;
+        attached.visibility = attached.visibility.followed_by(visibility);
         // Only one command is in flight. When it completes, another follows if the visibility has changed again.
         let must_propose = !std::mem::replace(&mut attached.is_telling, true);
-        self.order = order;
+        if became_visible {
+            self.mark_used(connection);
+        }
         must_propose
     }
 
-    /// Returns the recipients of a notice. For `active`, that is the device that most recently became visible or, if
+    /// Makes the connection the one that was used last.
+    pub(super) fn mark_used(&mut self, connection: ConnectionId) {
+        self.order += 1;
+        let order = self.order;
+        if let Some(attached) = self.get_mut(connection) {
+            attached.used_at_ms = use_time_ms(Millis(0));
+            attached.visible_order = order;
+        }
+    }
+
+    /// Returns whether a device other than `device` has an accepted connection that is visible.
+    pub(super) fn is_other_device_visible(&self, device: &DeviceId) -> bool {
+        self.all.iter().any(|other| other.is_attached && other.visibility == Visibility::Visible && other.device != *device)
+    }
+
+    /// Returns the recipients of a notice. For `active`, that is the visible device that was used last or, if
     /// none is visible, the one that most recently connected.
     pub fn targets(&self, targets: Targets) -> Vec<ConnectionId> {
         let attached = || self.all.iter().filter(|attached| attached.is_attached && !attached.is_link());
         match targets {
             Targets::All => attached().map(|attached| attached.connection).collect(),
             Targets::Active => {
-                let visible =
-                    attached().filter(|attached| attached.visibility == Visibility::Visible).max_by_key(|attached| attached.visible_order);
+                let visible = attached()
+                    .filter(|attached| attached.visibility == Visibility::Visible)
+                    .max_by_key(|attached| (attached.used_at_ms, attached.visible_order));
                 let chosen = visible.or_else(|| attached().max_by_key(|attached| attached.connect_order));
                 chosen.map(|attached| attached.connection).into_iter().collect()
             }

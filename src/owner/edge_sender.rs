@@ -88,6 +88,8 @@ fn for_version(item: Item, version: Version) -> Option<Item> {
     match item {
         Item::NewToken(token) if !version.forwards_whole_token() => Some(Item::Renew { expires_at_ms: token.expires_at_ms }),
         Item::Visible(_) if !version.edge_accepts_visibility() => None,
+        Item::Visible(visibility) => Some(Item::Visible(visibility.for_version(version))),
+        Item::Used if version < Version::USE_REPORTS => None,
         Item::Probe if !version.edge_probes_holders() => None,
         // An older edge has no links, but lets a user's device have a reserved name.
         Item::FollowMerge(_) if version < Version::REQUESTS => Some(Item::Refused { why: AttachRefused::Merged, acks: Vec::new() }),
@@ -103,12 +105,12 @@ fn for_version(item: Item, version: Version) -> Option<Item> {
         | Item::Notice { .. }
         | Item::Renew { .. }
         | Item::NewToken(_)
-        | Item::Visible(_)
         | Item::EarlyWelcome { .. }
         | Item::Probe
         | Item::Requested { .. }
         | Item::FollowMerge(_)
-        | Item::RevokeLink(_) => Some(item),
+        | Item::RevokeLink(_)
+        | Item::Used => Some(item),
     }
 }
 
@@ -117,6 +119,7 @@ fn for_version(item: Item, version: Version) -> Option<Item> {
 fn action_for_version(action: Action, version: Version) -> Option<Action> {
     match action {
         Action::Grant { .. } if !version.defers_deliveries() => None,
+        Action::ReportUse if version < Version::USE_REPORTS => None,
         Action::OfferTiming(_) if !version.sends_offer_timing() => None,
         Action::Offer(mut offer) if !offer.fits_19_fields() && version < Version::OFFER_ROUNDS => {
             (offer.is_capped, offer.round) = (false, None);
@@ -137,7 +140,8 @@ fn action_for_version(action: Action, version: Version) -> Option<Action> {
         | Action::Update { .. }
         | Action::Grant { .. }
         | Action::PersonalUpdate { .. }
-        | Action::OfferTiming(_) => Some(action),
+        | Action::OfferTiming(_)
+        | Action::ReportUse => Some(action),
     }
 }
 

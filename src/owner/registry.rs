@@ -430,13 +430,13 @@ fn reject_when_not_owner(message: &ToOwner) -> Result<(), Vec<Item>> {
     if matches!(message, ToOwner::Gone { .. }) { Ok(()) } else { Err(vec![Item::NotNow]) }
 }
 
-/// The response when the mailbox is full. A visibility change must not be lost, so it triggers a re-attach.
+/// The response when the mailbox is full. A visibility change or a use must not be lost, so it triggers a re-attach.
 fn reject_when_full(messages: &[DeviceMessage]) -> Vec<Item> {
     let mut items = Vec::new();
     for message in messages {
         items.extend(message.number().map(|number| Item::NotTaken { number }));
     }
-    if messages.iter().any(|message| matches!(message, DeviceMessage::Visible(_))) {
+    if messages.iter().any(|message| matches!(message, DeviceMessage::Visible(_) | DeviceMessage::Used)) {
         items.push(Item::NotNow);
     }
     items

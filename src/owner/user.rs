@@ -177,7 +177,7 @@ impl User {
             ReplyTo::Visible { .. } => self.attached.len() == 1,
             ReplyTo::Gone { .. } => self.attached.is_empty(),
             ReplyTo::Nobody => matches!(command, Command::Defer { .. }) && self.attached.len() == 1,
-            ReplyTo::Device { .. } | ReplyTo::Call { .. } | ReplyTo::Request(_) => false,
+            ReplyTo::Device { .. } | ReplyTo::Call { .. } | ReplyTo::Request(_) | ReplyTo::Used(_) => false,
         }
     }
 
@@ -203,7 +203,8 @@ impl User {
         };
         self.after_backoff(tries, context, move |user| match reply_to {
             // The connection has re-attached since, so the ledger must not mark it as lost.
-            ReplyTo::Gone { connection, departure: Departure::Lost, .. } if user.attached.get(connection).is_some() => {}
+            ReplyTo::Gone { connection, departure: Departure::Lost | Departure::Unresponsive, .. }
+                if user.attached.get(connection).is_some() => {}
             ReplyTo::Gone { device, connection, departure, tries } => user.queue_detach(device, connection, departure, tries + 1),
             ReplyTo::Visible { connection, tries, .. } => user.queue_visibility(connection, tries + 1),
             _ => {}

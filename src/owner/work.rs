@@ -134,6 +134,8 @@ pub enum ReplyTo {
     Nobody,
     /// A connected device that waits for the response to a request for a campaign.
     Request(CampaignRequest),
+    /// A use. If it fails, the connection re-attaches, which reports the use again.
+    Used(Attempt),
 }
 
 /// A connection's request for a campaign. Retried while the ledger waits for a merge.

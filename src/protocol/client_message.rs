@@ -15,6 +15,7 @@ use super::{integers, json};
 use crate::ledger::model::command::{Ack, Defer, Key, Visibility};
 use crate::ledger::model::engagement::{DATA_MAX_BYTES, Payload};
 use crate::ledger::model::ids::{EngagementId, EventId, EventName, WindowId};
+use crate::ledger::model::time::Millis;
 use crate::ledger::targeting::attributes::Attributes;
 use crate::ledger::targeting::trigger::Event;
 
@@ -43,6 +44,10 @@ pub enum ClientMessage {
         id: EngagementId,
         reference: Option<i64>,
     },
+    /// The hello of a client that reports use, with the time since the user last used the device.
+    HelloWithUse(Box<Hello>, Millis),
+    /// The user has used the device.
+    Used,
 }
 
 /// An unverified token. Its `Debug` output is redacted.
@@ -60,7 +65,8 @@ impl ClientMessage {
     #[must_use]
     pub fn kind(&self) -> &'static str {
         match self {
-            ClientMessage::Hello(_) => "hello",
+            ClientMessage::Hello(_) | ClientMessage::HelloWithUse(..) => "hello",
+            ClientMessage::Used => "used",
             ClientMessage::Ack { ack, .. } if ack.is_dismiss => "dismiss",
             ClientMessage::Ack { .. } => "ack",
             ClientMessage::Visible(_) => "visible",
@@ -75,6 +81,15 @@ impl ClientMessage {
 }
 
 impl ClientMessage {
+    /// Returns the hello and its idle time, or `None` for another message.
+    pub(crate) fn into_hello(self) -> Option<(Hello, Option<Millis>)> {
+        match self {
+            ClientMessage::Hello(hello) => Some((*hello, None)),
+            ClientMessage::HelloWithUse(hello, idle) => Some((*hello, Some(idle))),
+            _ => None,
+        }
+    }
+
     /// Builds an `error` in response to this message.
     #[must_use]
     pub fn refuse(&self, code: Code, message: &'static str) -> Rejection {
@@ -139,6 +154,10 @@ pub(super) struct MessageFields<'a> {
     properties: Option<&'a RawValue>,
     #[serde(borrow)]
     age_ms: Option<&'a RawValue>,
+    #[serde(borrow)]
+    pub(super) idle_ms: Option<&'a RawValue>,
+    #[serde(borrow)]
+    release: Option<&'a RawValue>,
 }
 
 /// The text is not JSON at all.
@@ -161,7 +180,7 @@ pub(super) fn comes_after_hello(message: &str) -> bool {
     let Ok(Ok(fields)) = fields(message) else { return false };
     matches!(
         fields.kind.and_then(text).as_deref(),
-        Some("ack" | "dismiss" | "defer" | "ping" | "visible" | "seen" | "token" | "track" | "request")
+        Some("ack" | "dismiss" | "defer" | "ping" | "visible" | "seen" | "token" | "track" | "request" | "used")
     )
 }
 
@@ -196,7 +215,8 @@ impl MessageFields<'_> {
             Some("visible") => self.visibility().map(ClientMessage::Visible),
             Some("seen") => self.engagement_id().map(ClientMessage::Seen),
             Some("token") => self.token().map(ClientMessage::Token),
-            Some("hello") => hello::read(self).map(|hello| ClientMessage::Hello(Box::new(hello))),
+            Some("used") => Ok(ClientMessage::Used),
+            Some("hello") => self.hello(),
             Some(_) => Err(bad("unknown message type")),
             None => Err(bad("type must be a string")),
         };
@@ -212,6 +232,14 @@ impl MessageFields<'_> {
 
     fn reference(&self) -> Result<Option<i64>, Rejection> {
         self.reference.map(|raw| integers::parse(raw.get()).ok_or_else(|| bad("ref must be an integer"))).transpose()
+    }
+
+    fn hello(&self) -> Result<ClientMessage, Rejection> {
+        let hello = Box::new(hello::read(self)?);
+        Ok(match hello::idle(self)? {
+            Some(idle) => ClientMessage::HelloWithUse(hello, idle),
+            None => ClientMessage::Hello(hello),
+        })
     }
 
     /// Parses an ack or dismiss inside a hello. An error includes the delivery's key.
@@ -289,8 +317,14 @@ impl MessageFields<'_> {
     }
 
     fn visibility(&self) -> Result<Visibility, Rejection> {
+        let is_release = match self.release.map(RawValue::get) {
+            None | Some("false") => false,
+            Some("true") => true,
+            Some(_) => return Err(bad("release must be true or false")),
+        };
         match self.visible.map(RawValue::get) {
             Some("true") => Ok(Visibility::Visible),
+            Some("false") if is_release => Ok(Visibility::Released),
             Some("false") => Ok(Visibility::Hidden),
             _ => Err(bad("visible must be true or false")),
         }

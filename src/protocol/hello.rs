@@ -9,6 +9,7 @@ use super::integers;
 use super::rejection::Rejection;
 use crate::ledger::model::command::{Ack, Key, Visibility};
 use crate::ledger::model::ids::DeviceId;
+use crate::ledger::model::time::Millis;
 use crate::ledger::targeting::attributes::is_name;
 use crate::ledger::targeting::device::{CONTEXT_KEYS_MAX, CONTEXT_MAX_BYTES, DeviceContext};
 
@@ -18,6 +19,8 @@ pub const HELLO_KEYS_MAX: usize = 256;
 pub const MAX_IN_FLIGHT_DEFAULT: u16 = 16;
 /// Largest `max_in_flight` that a hello may request.
 pub const MAX_IN_FLIGHT_MAX: u16 = 256;
+/// A longer `idle_ms` counts as these 30 days.
+const IDLE_MAX: Millis = Millis(30 * 24 * 3_600_000);
 
 /// A parsed hello. An invalid ack gets its own error and does not fail the hello, because a client that keeps that ack
 /// could otherwise never reconnect.
@@ -73,6 +76,14 @@ pub(super) fn read(fields: &MessageFields<'_>) -> Result<Hello, Rejection> {
     // A bad visitor's token never fails the hello, so a value of another type counts as an invalid token.
     let visitor_token = fields.visitor_token.map(|raw| Token(text(raw).unwrap_or_default().into_owned()));
     Ok(Hello { token, device, visibility, max_in_flight, acks, dismissals, open, revisions, can_defer, context, visitor_token })
+}
+
+/// Parses `idle_ms`. Timers may give it a fraction.
+pub(super) fn idle(fields: &MessageFields<'_>) -> Result<Option<Millis>, Rejection> {
+    let Some(raw) = fields.idle_ms else { return Ok(None) };
+    let idle_ms = serde_json::from_str::<f64>(raw.get()).ok().filter(|idle_ms| *idle_ms >= 0.0);
+    let idle_ms = idle_ms.ok_or_else(|| bad("idle_ms must be a number of at least 0"))?;
+    Ok(Some(Millis(idle_ms as u64).min(IDLE_MAX)))
 }
 
 fn context(fields: &MessageFields<'_>) -> Result<DeviceContext, Rejection> {

@@ -31,6 +31,7 @@ pub enum ServerMessage<'a> {
     Requested { id: &'a EngagementId, result: &'static str, reference: Option<i64> },
     RequestedWhileBusy { id: &'a EngagementId, reference: Option<i64> },
     TimedOffer(&'a Offer, OfferTiming),
+    ReportUse,
 }
 
 /// The response to a hello.
@@ -132,6 +133,7 @@ impl ServerMessage<'_> {
             ServerMessage::Welcome(_) => "welcome",
             ServerMessage::Offer(_) | ServerMessage::TimedOffer(..) => "offer",
             ServerMessage::CaughtUp => "caught_up",
+            ServerMessage::ReportUse => "report_use",
             ServerMessage::Confirm { .. } => "confirm",
             ServerMessage::Progress { .. } => "progress",
             ServerMessage::Withdraw { .. } => "withdraw",
@@ -172,7 +174,7 @@ impl ServerMessage<'_> {
                 write_offer(&mut object, offer);
                 write_timing(&mut object, timing);
             }
-            ServerMessage::CaughtUp => {}
+            ServerMessage::CaughtUp | ServerMessage::ReportUse => {}
             ServerMessage::Confirm { confirm, reference } => write_confirm(&mut object, confirm, *reference),
             ServerMessage::Progress { id, window, step, data } => {
                 object.key(id, *window);

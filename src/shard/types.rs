@@ -173,7 +173,7 @@ pub fn command_bytes(command: &Command) -> u64 {
                 + engagement.payload.0.len()
                 + engagement.show_on.as_ref().map_or(0, |show_on| show_on.text().len())
         }
-        Command::Attach { attach, .. } => {
+        Command::Attach { attach, .. } | Command::AttachWithUse { attach, .. } => {
             64 + attach.context.bytes() + attach.revisions.len() + attach.acks.iter().map(ack_bytes).sum::<usize>() + attach.open.len() * 32
         }
         Command::Ack { ack, .. } => 16 + ack_bytes(ack),
@@ -181,6 +181,7 @@ pub fn command_bytes(command: &Command) -> u64 {
         Command::DeleteResponses { deletions, .. } => 32 + deletions.iter().map(|own| 64 + own.key.user.as_str().len()).sum::<usize>(),
         Command::Detach { .. }
         | Command::Visible { .. }
+        | Command::Used { .. }
         | Command::Defer { .. }
         | Command::Dismiss { .. }
         | Command::Withdraw { .. }

@@ -155,10 +155,22 @@ impl Harness {
     }
 
     pub fn attach_with(&mut self, attach: Attach) -> (AttachReply, Vec<String>) {
+        self.apply_attach(attach, None)
+    }
+
+    /// Attaches a client that reports use, and that was last used `idle_ms` ago.
+    pub fn attach_idle(&mut self, attach: Attach, idle_ms: u64) -> Vec<String> {
+        self.apply_attach(attach, Some(Millis(idle_ms))).1
+    }
+
+    fn apply_attach(&mut self, attach: Attach, idle: Option<Millis>) -> (AttachReply, Vec<String>) {
         self.connections = self.connections.max(attach.connection.number);
         self.devices.insert(attach.connection, attach.device.to_string());
         self.current.insert(attach.device.to_string(), attach.connection);
-        let applied = self.apply(Command::Attach { user: self.user.clone(), attach });
+        let applied = self.apply(match idle {
+            Some(idle) => Command::AttachWithUse { user: self.user.clone(), attach, idle },
+            None => Command::Attach { user: self.user.clone(), attach },
+        });
         let Reply::Attach(reply) = applied.reply else { panic!("unexpected reply to attach: {:?}", applied.reply) };
         let effects = self.lines(&applied.effects);
         (reply, effects)
@@ -215,7 +227,7 @@ impl Harness {
         self.detach(device, Departure::Lost)
     }
 
-    fn detach(&mut self, device: &str, departure: Departure) -> Vec<String> {
+    pub fn detach(&mut self, device: &str, departure: Departure) -> Vec<String> {
         let (user, connection) = (self.user.clone(), self.current[device]);
         let applied = self.apply(Command::Detach { user, device: DeviceId::parse(device).unwrap(), connection, departure });
         self.lines(&applied.effects)
@@ -229,9 +241,17 @@ impl Harness {
         self.set_visibility(device, Visibility::Hidden)
     }
 
-    fn set_visibility(&mut self, device: &str, visibility: Visibility) -> Vec<String> {
+    pub fn set_visibility(&mut self, device: &str, visibility: Visibility) -> Vec<String> {
         let (user, connection) = (self.user.clone(), self.current[device]);
         let applied = self.apply(Command::Visible { user, device: DeviceId::parse(device).unwrap(), connection, visibility });
+        self.lines(&applied.effects)
+    }
+
+    /// Reports a use of a visible device.
+    pub fn use_device(&mut self, device: &str) -> Vec<String> {
+        let (user, connection) = (self.user.clone(), self.current[device]);
+        let applied =
+            self.apply(Command::Used { user, device: DeviceId::parse(device).unwrap(), connection, visibility: Visibility::Visible });
         self.lines(&applied.effects)
     }
 
@@ -361,6 +381,7 @@ fn line(action: &Action) -> String {
         Action::Withdraw { id, reason, .. } => format!("withdraw {id} {reason:?}"),
         Action::Grant { id, request, .. } => format!("grant {id} {request}"),
         Action::OfferTiming(timing) => format!("{timing:?}"),
+        Action::ReportUse => "report use".to_string(),
         Action::Window(_) => "window".to_string(),
         Action::CaughtUp => "caught up".to_string(),
         Action::Close(CloseReason::Replaced) => "close replaced".to_string(),

@@ -97,7 +97,8 @@ impl Session {
                 output.expires_at_ms = Some(token.expires_at_ms);
                 self.renew((token.tags, token.issued_at), context.now);
             }
-            Item::Visible(visibility) => self.visibility = visibility,
+            Item::Visible(visibility) => self.visibility = self.visibility.followed_by(visibility),
+            Item::Used => self.record_use(context.now),
             Item::Probe => output.needs_probe |= self.held.is_holding(),
             Item::Requested { number, reply } => self.handle_requested(number, reply, output),
             Item::FollowMerge(target) => self.follow_merge(target, context.now, output),
@@ -270,6 +271,7 @@ impl Session {
             }
             Action::PersonalUpdate { .. } => self.handle_action(&personalize::resolve(action.clone()), context, output),
             Action::Grant { id, window, request } => output.send(&ServerMessage::Grant { id, window: *window, request: *request }),
+            Action::ReportUse => output.send(&ServerMessage::ReportUse),
             Action::Window(window) => {
                 self.held.window = Some(window.id);
                 output.send(&ServerMessage::Window(*window));

@@ -30,7 +30,9 @@ impl Session {
     /// Returns the message that starts the device's lease, if the client has missed a probe.
     pub(crate) fn missed_probe(&self, now: Instant) -> Option<(Owner, ToOwner)> {
         let owner = self.owner().filter(|_| self.probe_deadline.is_some_and(|deadline| deadline <= now))?;
-        Some((owner, self.gone(Departure::Lost)))
+        // Only a client that reports use has a grace period to lose.
+        let departure = if self.last_use.is_some() { Departure::Unresponsive } else { Departure::Lost };
+        Some((owner, self.gone(departure)))
     }
 
     /// Leaves the owner after [`Session::missed_probe`]. If that message could not be sent, the session has already

@@ -198,6 +198,7 @@ impl<'a> Poster<'a> {
                 PendingResponse::Request { id, reference, reply }
             }
             ClientMessage::Visible(visibility) => self.send_device_message(user, DeviceMessage::Visible(visibility)),
+            ClientMessage::Used => self.send_device_message(user, DeviceMessage::Used),
             ClientMessage::Defer(defer) => self.send_device_message(user, DeviceMessage::Defer(defer)),
             ClientMessage::Seen(id) => self.send_device_message(user, DeviceMessage::Seen(id)),
             ClientMessage::Token(token) => self.renew(&token).await,
@@ -210,7 +211,7 @@ impl<'a> Poster<'a> {
                 PendingResponse::Tracked(tokio::spawn(async move { event.submit(&events).await }))
             }
             ClientMessage::Ping { reference } => PendingResponse::Pong { reference },
-            ClientMessage::Hello(_) => PendingResponse::Rejected(Rejection::new(
+            ClientMessage::Hello(_) | ClientMessage::HelloWithUse(..) => PendingResponse::Rejected(Rejection::new(
                 Code::BadMessage,
                 "a hello is not accepted on this route; hint: send it to /v1/stream",
             )),
@@ -222,8 +223,9 @@ impl<'a> Poster<'a> {
     async fn recipient_of(&self, message: &ClientMessage) -> Result<UserId, Rejection> {
         admission::permit(self.access, message)?;
         let concerns_connection = match message {
-            ClientMessage::Request { .. } | ClientMessage::Visible(_) | ClientMessage::Defer(_) => true,
+            ClientMessage::Request { .. } | ClientMessage::Visible(_) | ClientMessage::Defer(_) | ClientMessage::Used => true,
             ClientMessage::Hello(_)
+            | ClientMessage::HelloWithUse(..)
             | ClientMessage::Ack { .. }
             | ClientMessage::Seen(_)
             | ClientMessage::Token(_)

@@ -13,6 +13,7 @@ use crate::http::api::outcome_streams::EVENTS_CACHE;
 use crate::http::middleware::origin;
 use crate::http::problem::Problem;
 use crate::http::request::input::Run;
+use crate::ledger::model::time::Millis;
 use crate::protocol::client_message::{self, ClientMessage};
 use crate::protocol::code::Code;
 use crate::protocol::frame;
@@ -36,7 +37,7 @@ pub(crate) async fn stream(request: HttpRequest, payload: web::Payload, edge: we
 async fn open(request: &HttpRequest, payload: web::Payload, edge: &ClientEdge) -> Result<Events, Problem> {
     Run::refuse_dry(request)?;
     let bearer = edge.bearer(request).await?;
-    let hello = read_hello(&edge.body(payload).await?)?;
+    let (hello, idle) = read_hello(&edge.body(payload).await?)?;
     edge.edge.connections.overload.measure_thread();
     let socket = request.conn_data::<Arc<SocketHandle>>().cloned();
     let open = edge.edge.connections.open(Kind::Stream, socket)?;
@@ -46,18 +47,19 @@ async fn open(request: &HttpRequest, payload: web::Payload, edge: &ClientEdge) -
         open.queue.greeted();
         refreshed.await;
     }
-    match edge.edge.open_session(&open.queue, hello, &arrival) {
+    match edge.edge.open_session_with_use(&open.queue, hello, idle, &arrival) {
         Ok(attached) => Ok(Events::new(open, attached)),
         Err(_) if open.queue.is_closing() => Ok(Events::closed(open)),
         Err(rejection) => Err(reject(rejection)),
     }
 }
 
-fn read_hello(body: &[u8]) -> Result<Hello, Problem> {
+/// Returns the hello and its idle time.
+fn read_hello(body: &[u8]) -> Result<(Hello, Option<Millis>), Problem> {
     let bad = |what: &str| Problem::new(Code::BadMessage, what);
     let text = std::str::from_utf8(body).map_err(|_| bad("the body is not UTF-8"))?;
-    match client_message::parse(text) {
-        Ok(Ok(ClientMessage::Hello(hello))) => Ok(*hello),
+    match client_message::parse(text).map(|message| message.map(ClientMessage::into_hello)) {
+        Ok(Ok(Some(hello))) => Ok(hello),
         Ok(Err(rejection)) if !frame::begins_without_hello(text) => Err(rejection.into()),
         Ok(_) => Err(bad("the body must be a hello")),
         Err(_) => Err(bad("the body is not JSON")),

@@ -7,7 +7,7 @@ use crate::ledger::features::{deliveries, imports, picker, requests, targeting, 
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::reply::{AckReply, AttachReply, ExceededLimit, ListReply, PublishReply, RequestReply, TrackReply};
 use crate::ledger::model::{
-    Ack, Attach, By, Command, DeviceId, Effect, Engagement, EngagementId, Key, LedgerTime, Reply, State, UserId, Version,
+    Ack, Attach, By, Command, DeviceId, Effect, Engagement, EngagementId, Key, LedgerTime, Millis, Reply, State, UserId, Version,
 };
 use crate::ledger::outcomes::outcome::{NoticeOutcome, OutcomeKind};
 use crate::ledger::outcomes::readers::Reader;
@@ -20,7 +20,8 @@ impl Ledger {
     pub(crate) fn execute(&mut self, command: Command, effects: &mut Vec<Effect>) -> Reply {
         match command {
             Command::Publish { user, engagement } => self.publish(&user, &engagement, effects),
-            Command::Attach { user, attach } => self.attach(&user, &attach, effects),
+            Command::Attach { user, attach } => self.attach(&user, &attach, None, effects),
+            Command::AttachWithUse { user, attach, idle } => self.attach(&user, &attach, Some(idle), effects),
             Command::Ack { user, by, ack } => self.ack(&user, &by, ack, effects),
             Command::Dismiss { user, by, id, window } => self.ack(&user, &by, Ack::dismiss(Key { id, window }, None), effects),
             Command::DismissWithData { user, by, key, data } => self.ack(&user, &by, Ack::dismiss(key, Some(data)), effects),
@@ -32,6 +33,9 @@ impl Ledger {
             }
             Command::Visible { user, device, connection, visibility } => {
                 self.update_user(&user, effects, |user, context| user.set_visibility(context, &device, connection, visibility))
+            }
+            Command::Used { user, device, connection, visibility } => {
+                self.update_user(&user, effects, |user, context| user.report_use(context, &device, connection, visibility))
             }
             Command::SignOut { user, before } => {
                 let result = self.with_admitted_user(&user, effects, |user, context| user.sign_out(context, before));
@@ -142,7 +146,7 @@ impl Ledger {
         reply.unwrap_or(Reply::Publish(PublishReply::Full(ExceededLimit::Ledger)))
     }
 
-    fn attach(&mut self, id: &UserId, attach: &Attach, effects: &mut Vec<Effect>) -> Reply {
+    fn attach(&mut self, id: &UserId, attach: &Attach, idle: Option<Millis>, effects: &mut Vec<Effect>) -> Reply {
         // A link that has followed a merge must find its delivery.
         if self.is_link(&attach.device) && self.waits_for_merge(id) {
             return Reply::NotYet;
@@ -150,7 +154,8 @@ impl Ledger {
         if attach.is_visitor && !self.admits_visitor(id, Some(&attach.device)) {
             return Reply::Attach(AttachReply::Full);
         }
-        Reply::Attach(self.with_admitted_user(id, effects, |user, context| user.attach(context, attach)).unwrap_or(AttachReply::Full))
+        let reply = self.with_admitted_user(id, effects, |user, context| user.attach(context, attach, idle));
+        Reply::Attach(reply.unwrap_or(AttachReply::Full))
     }
 
     fn ack(&mut self, id: &UserId, by: &By, ack: Ack, effects: &mut Vec<Effect>) -> Reply {

@@ -51,7 +51,9 @@ impl Ledger {
         }
         let ack = |Key { id, window }| Reply::Ack(AckReply::SignedOut { id, window });
         let (issued_at, reply) = match command {
-            Command::Attach { attach, .. } => (attach.issued_at, Reply::Attach(AttachReply::SignedOut)),
+            Command::Attach { attach, .. } | Command::AttachWithUse { attach, .. } => {
+                (attach.issued_at, Reply::Attach(AttachReply::SignedOut))
+            }
             Command::Ack { by, ack: sent, .. } if by.issued_at > 0 => (by.issued_at, ack(Key { id: sent.id.clone(), window: sent.window })),
             Command::Dismiss { by, id, window, .. } if by.issued_at > 0 => (by.issued_at, ack(Key { id: id.clone(), window: *window })),
             Command::DismissWithData { by, key, .. } if by.issued_at > 0 => (by.issued_at, ack(key.clone())),

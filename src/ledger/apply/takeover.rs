@@ -26,7 +26,7 @@ impl Ledger {
             // Restart leases before expiring any: a lease granted by another clock must not expire by this one (G6).
             let user = self.users.get_mut(&id).expect("connected users are in the store");
             let lease = if mutant!(LeaseSkippedAtTakeover) { Millis(0) } else { self.settings.lease };
-            user.start_leases(self.now.plus(lease));
+            user.start_leases(self.now, lease);
             self.with_user(&id, effects, |_, _| ());
         }
         Reply::Done

@@ -231,6 +231,7 @@ fn move_to_requester(user: &mut User, context: &mut Context<'_>, index: usize, d
     }
     if device.is_visible() {
         user.devices.put(device.clone());
+        user.mark_used(context, &device.id);
         lapse::clear_way_for(user, context, index, &device.id);
     }
 }

@@ -1,6 +1,6 @@
 //! Classifies the commands: whom each concerns, who sent it, and which rule version it needs.
 
-use super::command::{Ack, Attach, By, Command, Defer, ImportChange, Key};
+use super::command::{Ack, Attach, By, Command, Defer, Departure, ImportChange, Key, Visibility};
 use super::ids::UserId;
 use super::version::Version;
 use crate::ledger::campaign::Change;
@@ -56,6 +56,23 @@ fn from_device<'a>(user: &'a UserId, by: &By, version: Version) -> Class<'a> {
     Class { token, ..for_user(user, version.max(needs_if(by.issued_at > 0, Version::EXTENDED_COMMANDS))) }
 }
 
+fn for_attach<'a>(user: &'a UserId, attach: &Attach, version: Version) -> Class<'a> {
+    let is_link = attach.device.link_campaign().is_some();
+    let token = Some(SenderToken { issued_at: attach.issued_at, is_link, is_visitor: attach.is_visitor, is_from_hello: true });
+    // Without its context, a device would count as a browser until it reconnects.
+    let optional_from = match attach.context.is_default() {
+        true => Version::RELEASED,
+        false if is_link || attach.is_visitor => Version::REQUESTS,
+        false => Version::DEVICE_CONDITIONS,
+    };
+    Class { token, optional_from: Some(optional_from), ..for_user(user, version) }
+}
+
+/// A change of a connection, which older rules can apply without its report of use.
+fn for_connection(user: &UserId, reports_use: bool) -> Class<'_> {
+    Class { optional_from: Some(Version::RELEASED), ..for_exact_id(user, needs_if(reports_use, Version::USE_REPORTS)) }
+}
+
 fn for_event<'a>(user: &'a UserId, track: &Track, version: Version) -> Class<'a> {
     let token = Some(SenderToken { issued_at: track.issued_at, is_link: false, is_visitor: track.is_visitor, is_from_hello: false });
     Class { token, optional_from: Some(Version::TARGETING), ..for_user(user, version) }
@@ -75,12 +92,8 @@ impl Command {
             Command::Publish { user, engagement } => for_user(user, engagement.version()),
             Command::Withdraw { user, .. } => for_user(user, Version::RELEASED),
             Command::Reset { user, .. } | Command::List { user, .. } => for_user(user, Version::EXTENDED_COMMANDS),
-            Command::Attach { user, attach: attach @ Attach { issued_at, is_visitor, device, context, .. } } => {
-                let is_link = device.link_campaign().is_some();
-                let token = Some(SenderToken { issued_at: *issued_at, is_link, is_visitor: *is_visitor, is_from_hello: true });
-                // Without its context, a device would count as a browser until it reconnects.
-                Class { token, optional_from: ALWAYS.filter(|_| context.is_default()), ..for_user(user, attach.version()) }
-            }
+            Command::Attach { user, attach } => for_attach(user, attach, attach.version()),
+            Command::AttachWithUse { user, attach, .. } => for_attach(user, attach, Version::USE_REPORTS),
             Command::Ack { user, by, ack } => Class {
                 // Rule version 1 would lose the data of a dismiss.
                 optional_from: Some(needs_if(ack.is_dismiss && ack.data.is_some(), Version::EXTENDED_COMMANDS)),
@@ -99,9 +112,10 @@ impl Command {
             Command::TestVariant { user, .. } => for_user(user, Version::EXPERIMENTS),
             Command::StartPicker { user } | Command::WithdrawPicker { user } => for_user(user, Version::PICKER),
 
-            Command::Detach { user, .. } | Command::Visible { user, .. } | Command::Notice { user, .. } => {
-                for_exact_id(user, Version::RELEASED)
-            }
+            Command::Detach { user, departure, .. } => for_connection(user, *departure == Departure::Unresponsive),
+            Command::Visible { user, visibility, .. } => for_connection(user, *visibility == Visibility::Released),
+            Command::Used { user, .. } => for_connection(user, true),
+            Command::Notice { user, .. } => for_exact_id(user, Version::RELEASED),
             Command::Defer { user, defer, .. } => {
                 let version = if defer.missing_step > 0 { Version::MISSING_TARGETS } else { Version::DEFERRALS };
                 Class { optional_from: ALWAYS, ..for_exact_id(user, version) }
@@ -179,8 +193,8 @@ impl Command {
 
     /// Returns whether a visitor's client can cause the command at will.
     pub(crate) fn is_from_visitor(&self) -> bool {
-        let is_from_client =
-            self.sender_token().is_some() || matches!(self, Command::Request { .. } | Command::Defer { .. } | Command::Visible { .. });
+        let is_from_client = self.sender_token().is_some()
+            || matches!(self, Command::Request { .. } | Command::Defer { .. } | Command::Visible { .. } | Command::Used { .. });
         is_from_client && self.user().is_some_and(UserId::is_of_visitor)
     }
 
@@ -195,6 +209,16 @@ impl Command {
         match self {
             _ if self.version() <= version => Some(self),
             Command::TrackWithValues { user, track, .. } => Command::Track { user, track }.for_version(version),
+            Command::AttachWithUse { user, attach, .. } => {
+                let attach = Attach { visibility: attach.visibility.for_version(version), ..attach };
+                Command::Attach { user, attach }.for_version(version)
+            }
+            Command::Visible { user, device, connection, visibility } | Command::Used { user, device, connection, visibility } => {
+                Some(Command::Visible { user, device, connection, visibility: visibility.for_version(version) })
+            }
+            Command::Detach { user, device, connection, departure } => {
+                Some(Command::Detach { user, device, connection, departure: departure.for_version(version) })
+            }
             _ if self.has_limited_access() => None,
             Command::ChangeCampaign { id, change: Change::Edit(edit) } if edit.precondition == Precondition::None => {
                 Command::ChangeCampaign { id, change: edit.to_plain() }.for_version(version)
@@ -237,7 +261,8 @@ impl Command {
         let identified = |track: Track| Track { issued_at: 0, is_anonymous: false, is_visitor: false, ..track };
         Some(match self.clone() {
             Command::Publish { engagement, .. } => Command::Publish { user, engagement },
-            Command::Attach { attach, .. } => Command::Attach { user, attach },
+            // Only its acks apply to the target. A link's edge attaches again.
+            Command::Attach { attach, .. } | Command::AttachWithUse { attach, .. } => Command::Attach { user, attach },
             Command::Ack { by, ack, .. } => Command::Ack { user, by: posted(&by), ack },
             Command::Dismiss { by, id, window, .. } => Command::Dismiss { user, by: posted(&by), id, window },
             Command::DismissWithData { by, key, data, .. } => Command::DismissWithData { user, by: posted(&by), key, data },

@@ -119,6 +119,10 @@ pub enum Command {
     Import { user: UserId, campaign: EngagementId, change: ImportChange },
     /// A `Track` with the properties that campaigns record.
     TrackWithValues { user: UserId, track: Track, values: RecordedValues },
+    /// An `Attach` of a client that reports use. `idle` is the time since the user last used the device.
+    AttachWithUse { user: UserId, attach: Attach, idle: Millis },
+    /// Reports that the user used a device, which had this visibility. Returns [`super::reply::Reply::Done`].
+    Used { user: UserId, device: DeviceId, connection: ConnectionId, visibility: Visibility },
 }
 
 /// A change of a user's imported completion.
@@ -217,6 +221,7 @@ impl Attach {
     /// Returns the lowest rule version that can decode the attach.
     pub(crate) fn version(&self) -> Version {
         match self.is_as_released() {
+            _ if self.visibility == Visibility::Released => Version::USE_REPORTS,
             _ if !self.context.is_default() => Version::DEVICE_CONDITIONS,
             _ if !self.acks.iter().all(Ack::is_as_released) => Version::OFFLINE_ANSWERS,
             false => Version::EXTENDED_COMMANDS,
@@ -227,6 +232,7 @@ impl Attach {
     /// Clears the fields that `version` does not support. Dismisses that are removed get no reply.
     #[must_use]
     pub fn for_version(mut self, version: Version) -> Attach {
+        self.visibility = self.visibility.for_version(version);
         if version < Version::DEVICE_CONDITIONS {
             self.context = DeviceContext::default();
         }
@@ -362,13 +368,39 @@ impl Defer {
 pub enum Visibility {
     Visible,
     Hidden,
+    /// Hidden, and without a grace period, because the app gives up its deliveries.
+    Released,
+}
+
+impl Visibility {
+    /// Returns the visibility after a report of `next`. A release lasts until the device is visible again.
+    pub(crate) fn followed_by(self, next: Visibility) -> Visibility {
+        if self == Visibility::Released && next == Visibility::Hidden { self } else { next }
+    }
+
+    /// Turns a release into `Hidden`.
+    pub(crate) fn without_release(self) -> Visibility {
+        if self == Visibility::Released { Visibility::Hidden } else { self }
+    }
+
+    pub(crate) fn for_version(self, version: Version) -> Visibility {
+        if version < Version::USE_REPORTS { self.without_release() } else { self }
+    }
 }
 
 /// How a connection ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Departure {
-    /// The client closed the connection. The device's deliveries are released immediately.
+    /// The client closed the connection. The device's deliveries are released, after its grace period if it has one.
     Closed,
     /// The connection broke or the server closed it. The device keeps its deliveries until its lease expires.
     Lost,
+    /// Like `Lost`, but without a grace period, because the client missed a probe.
+    Unresponsive,
+}
+
+impl Departure {
+    pub(crate) fn for_version(self, version: Version) -> Departure {
+        if self == Departure::Unresponsive && version < Version::USE_REPORTS { Departure::Lost } else { self }
+    }
 }

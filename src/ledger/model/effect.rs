@@ -40,6 +40,8 @@ pub enum Action {
     PersonalUpdate { id: EngagementId, window: WindowId, payload: Payload, revision: u64, values: Box<PersonalValues> },
     /// Belongs to the `Offer` just before it, which the edge sends with these fields. Omitted if it has its default.
     OfferTiming(OfferTiming),
+    /// Asks the device to report its next use.
+    ReportUse,
 }
 
 /// How soon a screen must show an offer, and how long it may keep it.

@@ -790,6 +790,14 @@ impl Version {
         self >= Version::THIRTEENTH
     }
 
+    /// The first version that decodes a device's use, its release, and a missed probe.
+    pub(crate) const USE_REPORTS: Version = Version::THIRTEENTH;
+
+    /// Devices are ordered by their last use, the one used last has a grace period, and unattended deliveries move on.
+    pub(crate) fn follows_use(self) -> bool {
+        self >= Version::USE_REPORTS
+    }
+
     /// An offer is followed by its timing.
     pub(crate) fn sends_offer_timing(self) -> bool {
         self >= Version::THIRTEENTH

@@ -24,7 +24,7 @@ impl Ledger {
             && user.merged_into().is_none()
             && user.open_merges().next().is_none();
         let is_quiet = match command {
-            Command::Attach { attach, .. } => {
+            Command::Attach { attach, .. } | Command::AttachWithUse { attach, .. } => {
                 let is_signed_out = !self.erased_sign_outs.is_empty()
                     && self
                         .erased_sign_outs

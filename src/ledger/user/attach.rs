@@ -2,12 +2,13 @@
 //!
 //! `screen` reconciles what the device shows.
 
+use super::state::device::Usage;
 use super::{Context, Device, User};
 use crate::ledger::hooks;
 use crate::ledger::model::command::{Greeting, Visibility};
 use crate::ledger::model::effect::CloseReason;
 use crate::ledger::model::reply::{AckReply, AttachReply};
-use crate::ledger::model::{Action, Attach, By, DeviceId, Window};
+use crate::ledger::model::{Action, Attach, By, DeviceId, Millis, Window};
 
 /// How an attaching connection relates to what the ledger already knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,7 +23,8 @@ pub(crate) enum Arrival {
 
 impl User {
     /// Attaches a device: applies its acks (G9), registers it, reconciles its screen and makes offers, in that order.
-    pub fn attach(&mut self, context: &mut Context<'_>, attach: &Attach) -> AttachReply {
+    /// `idle` is the time since its last use, if the client reports that.
+    pub fn attach(&mut self, context: &mut Context<'_>, attach: &Attach, idle: Option<Millis>) -> AttachReply {
         if self.is_signed_out(attach.issued_at) {
             return AttachReply::SignedOut;
         }
@@ -46,12 +48,22 @@ impl User {
         // a second time.
         context.effects.retain(|effect| effect.connection != attach.connection);
         let window = self.ensure_window(context);
-        self.register_device(context, attach, arrival);
+        if attach.visibility == Visibility::Hidden {
+            self.start_grace_period(context.at, &attach.device);
+        }
+        let became_visible = self.register_device(context, attach, arrival, idle.is_some());
+        let is_use = self.register_use(context, attach, idle, became_visible);
         self.update_tags(context, attach);
         self.expand_spreads(context);
         send_window_if_stale(context, attach, window);
+        if is_use {
+            self.release_unattended_for(context, &attach.device);
+        }
         self.reconcile_screen(context, attach, arrival);
         self.make_offers(context);
+        if is_use {
+            self.mark_attended(&attach.device);
+        }
         if !matches!(attach.greeting, Greeting::Again { is_caught_up: true, .. }) {
             context.send(attach.connection, Action::CaughtUp);
         }
@@ -113,7 +125,8 @@ impl User {
         }
     }
 
-    fn register_device(&mut self, context: &mut Context<'_>, attach: &Attach, arrival: Arrival) {
+    /// Stores the device. Returns whether it became visible.
+    fn register_device(&mut self, context: &mut Context<'_>, attach: &Attach, arrival: Arrival, reports_use: bool) -> bool {
         if let Some(known) = self.devices.get_mut(&attach.device).filter(|_| arrival != Arrival::New) {
             known.lease_until = None;
             known.issued_at = attach.issued_at;
@@ -124,25 +137,32 @@ impl User {
         if let Some(earlier) = self.devices.connection_of(&attach.device) {
             context.send(earlier, Action::Close(CloseReason::Replaced));
         }
+        let is_visible = attach.visibility == Visibility::Visible;
+        // A device that reports use keeps its place through a reload.
+        let earlier = self.devices.get(&attach.device).filter(|_| reports_use);
+        let is_placed = earlier.is_some();
         let device = Device {
             id: attach.device.clone(),
             connection: attach.connection,
             connected_at: context.at.before(attach.waited),
-            visibility: attach.visibility,
-            visible_order: 0,
+            visibility: attach.visibility.without_release(),
+            visible_order: earlier.map_or(0, |earlier| earlier.visible_order),
             max_in_flight: attach.max_in_flight,
             lease_until: None,
-            hidden_since: context.hidden_at().filter(|_| attach.visibility == Visibility::Hidden),
+            hidden_since: context.hidden_at().filter(|_| !is_visible),
             issued_at: attach.issued_at,
             context: attach.context.clone(),
             is_link: context.link_campaign(&attach.device).is_some(),
+            usage: earlier.map_or(Usage::default(), |earlier| earlier.usage),
         };
         match arrival {
             // The device's lease has expired. A reattach is not user activity, so the device does not become the active
             // one.
             Arrival::Again => self.devices.put_without_activating(device),
+            Arrival::New | Arrival::Repeated if is_placed => self.devices.put_without_activating(device),
             Arrival::New | Arrival::Repeated => self.devices.put(device),
         }
+        is_visible && arrival != Arrival::Again
     }
 }
 

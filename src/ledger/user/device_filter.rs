@@ -68,14 +68,16 @@ impl DeviceFilter {
         devices.iter().any(|device| device.is_attached() && self.selects(device))
     }
 
-    /// Returns the visible, matching device that waits for its request, or else the one that became visible last.
+    /// Returns the visible, matching device that waits for its request, or else the one that was used last.
+    /// Returns `None` while it is the turn of a device in its grace period.
     pub fn active<'a>(&self, devices: &'a Devices) -> Option<&'a Device> {
         let waits =
             |device: &Device| self.request.as_ref().is_some_and(|request| request.stage == Stage::Waiting && request.device == device.id);
         devices
             .iter()
-            .filter(|device| device.is_visible() && self.selects(device))
-            .max_by_key(|device| (waits(device), device.visible_order))
+            .filter(|device| (device.is_visible() || device.is_in_grace_period()) && self.selects(device))
+            .max_by_key(|device| (waits(device), device.use_order()))
+            .filter(|device| device.is_visible())
     }
 }
 

@@ -1,4 +1,4 @@
-//! Timed work for a user (expiring leases, deliveries, windows and records), and the index that schedules it.
+//! Timed work for a user (expiring leases, grace periods, deliveries, windows and records), and the index that schedules it.
 
 use super::{Context, Delivery, Device, Ending, OutcomeSubject, User};
 use crate::ledger::hooks;
@@ -16,6 +16,7 @@ impl User {
         for device in &expired_devices {
             self.drop_device(device);
         }
+        self.end_grace_periods(at);
         hooks::before_expiry(self, context);
         let is_exempt = |delivery: &Delivery| mutant!(HeldNeverExpires) && !delivery.holders().is_empty();
         let has_ended = |user: &User, context: &Context<'_>, delivery: &Delivery| {
@@ -152,6 +153,7 @@ impl User {
     /// Returns the next due time, given that all work up to `at` is done.
     pub fn next_due(&self, at: LedgerTime, settings: &Settings) -> Option<LedgerTime> {
         let leases = self.devices.iter().filter_map(|device| device.lease_until);
+        let grace_periods = self.devices.iter().filter_map(|device| Some(device.usage.grace_period?.until));
         let expiries = self.buffer.iter().map(|delivery| self.ends_at(delivery, settings));
         let waits = self.buffer.iter().map(|delivery| delivery.waits_until).filter(|until| *until > at);
         let spreads = self.spreads.iter().map(|spread| if spread.ended.is_some() { spread.closes_at } else { spread.expires_at });
@@ -164,7 +166,7 @@ impl User {
         let profile = profile.into_iter().chain(self.merge_wait_until(settings).filter(|until| *until > at));
         let requests = self.buffer.iter().filter_map(|delivery| delivery.request.as_ref()?.lapses_at);
         let waits = waits.chain(requests).chain(repeat).chain(unseen).chain(spaced.filter(|until| *until > at)).chain(profile);
-        leases.chain(expiries).chain(waits).chain(spreads).chain(window).chain(self.settled.forget_due()).min()
+        leases.chain(grace_periods).chain(expiries).chain(waits).chain(spreads).chain(window).chain(self.settled.forget_due()).min()
     }
 }
 

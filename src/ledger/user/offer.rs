@@ -53,6 +53,7 @@ impl User {
 
     fn offer(&mut self, context: &mut Context<'_>, index: usize, candidate: &Candidate) {
         let is_first = self.buffer.get(index).state == State::Queued;
+        self.track_holder(context, index, &candidate.device);
         self.buffer.get_mut(index).offer_to(&candidate.device);
         let delivery = self.buffer.get(index);
         if is_first || !context.settings.omits_repeated_offers {

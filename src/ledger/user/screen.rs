@@ -105,6 +105,7 @@ impl User {
         if is_moved {
             self.withdraw_from_holders(context, index, key);
         }
+        self.track_holder(context, index, device);
         let delivery = self.buffer.get_mut(index);
         delivery.hold(device, 0);
         let shown_step = if is_moved && shown_step == ShownStep::Unknown { ShownStep::Step(0) } else { shown_step };
@@ -137,9 +138,9 @@ impl User {
         }
         let is_active = filter.active(&self.devices).is_none_or(|active| active.id == attach.device);
         let holder = delivery.holders().first().and_then(|holder| self.devices.get(&holder.device));
-        // Only a hidden holder yields, and only to a visible device.
-        let holder_yields =
-            holder.is_none_or(|holder| holder.is_attached() && !holder.is_visible() && attach.visibility == Visibility::Visible);
+        // Only a hidden holder yields, after its grace period, and only to a visible device.
+        let is_hidden = |holder: &Device| holder.is_attached() && !holder.is_visible() && !holder.is_in_grace_period();
+        let holder_yields = holder.is_none_or(|holder| is_hidden(holder) && attach.visibility == Visibility::Visible);
         is_active && holder_yields
     }
 

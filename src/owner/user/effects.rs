@@ -17,14 +17,20 @@ use crate::telemetry::names;
 
 impl User {
     pub(super) fn add_effects(&mut self, output: &mut StepOutput, effects: Vec<Effect>) {
+        let mut probed = Vec::new();
         for Effect { connection, action, .. } in effects {
             // A connection that is still attaching gets its full state with the attach result.
             let Some(attached) = self.attached.get(connection).filter(|attached| attached.is_attached) else { continue };
             if let Action::Offer(offer) = &action {
                 self.check_for_redelivery(&attached.device, offer);
+                // If the device has lost its network, the offer could expire there while another device can show it.
+                if self.attached.is_other_device_visible(&attached.device) && !probed.contains(&connection) {
+                    probed.push(connection);
+                }
             }
             output.send(connection, Item::Do(action));
         }
+        probed.into_iter().for_each(|connection| output.send(connection, Item::Probe));
     }
 
     fn check_for_redelivery(&self, device: &DeviceId, offer: &Offer) {

@@ -29,10 +29,15 @@ impl User {
         if !self.attached.add(AttachedConnection::new(self.mailbox.shard, &request)) {
             return;
         }
-        let AttachRequest { attach, said: messages, .. } = request;
+        let AttachRequest { attach, said: mut messages, .. } = request;
+        let idle = messages.iter().find_map(DeviceMessage::idle);
+        messages.retain(|message| message.idle().is_none());
         let response = if attach.greeting == Greeting::Hello { AttachResponse::Welcome } else { AttachResponse::Resumed };
         let free_slots = self.shared.limits.user_queue_max.saturating_sub(self.queue.len());
-        let command = Command::Attach { user: self.user.clone(), attach };
+        let command = match idle {
+            Some(idle) => Command::AttachWithUse { user: self.user.clone(), attach, idle },
+            None => Command::Attach { user: self.user.clone(), attach },
+        };
         let attach = QueuedCommand { command, asker: ReplyTo::Attach { attempt, word: response } };
         match response {
             AttachResponse::Welcome if free_slots == 0 => {
@@ -61,6 +66,7 @@ impl User {
         for message in messages {
             match message {
                 DeviceMessage::Visible(visibility) => self.set_visibility(attempt.connection, visibility),
+                DeviceMessage::Used => self.queue_use(attempt),
                 DeviceMessage::Seen(id) => self.handle_seen(&device, id),
                 DeviceMessage::Defer(defer) => self.queue_defer(&device, attempt.connection, defer),
                 DeviceMessage::Request { id, number } => self.queue_request(&mut output, CampaignRequest { attempt, number, id, tries: 0 }),
@@ -94,6 +100,19 @@ impl User {
         self.queue.push_back(QueuedCommand { command, asker: ReplyTo::Nobody });
     }
 
+    /// Queues a use. It has the latest visibility, because that change may still wait for an earlier one.
+    fn queue_use(&mut self, attempt: Attempt) {
+        let connection = attempt.connection;
+        self.attached.mark_used(connection);
+        if self.queue_is_full() {
+            return self.request_reattach(connection);
+        }
+        let Some(attached) = self.attached.get(connection) else { return };
+        let command =
+            Command::Used { user: self.user.clone(), device: attached.device.clone(), connection, visibility: attached.visibility };
+        self.queue.push_back(QueuedCommand { command, asker: ReplyTo::Used(attempt) });
+    }
+
     fn set_visibility(&mut self, connection: ConnectionId, visibility: Visibility) {
         if self.attached.show(connection, visibility) {
             self.queue_visibility(connection, 0);
@@ -106,6 +125,11 @@ impl User {
     /// Detaches a connection in the ledger even if this actor does not have it. The actor may be new, or may have asked
     /// the edge to re-attach.
     pub(super) fn handle_detach(&mut self, device: DeviceId, attempt: Attempt, departure: Departure) {
+        // A release may still wait for an earlier change. Without it, the device would get a grace period.
+        if self.attached.get(attempt.connection).is_some_and(|attached| attached.is_telling && attached.visibility == Visibility::Released)
+        {
+            self.queue_visibility(attempt.connection, 0);
+        }
         if let Some(attached) = self.attached.remove(attempt.connection) {
             attached.leave();
         }
@@ -164,6 +188,10 @@ impl User {
                     self.set_visibility(attempt.connection, visibility);
                     // The edge includes the visibility in every later attach.
                     self.send_item(attempt, Item::Visible(visibility));
+                }
+                (DeviceMessage::Used, Some(attempt)) => {
+                    self.send_item(attempt, Item::Used);
+                    self.queue_use(attempt);
                 }
                 (DeviceMessage::Defer(defer), Some(attempt)) => self.queue_defer(device, attempt.connection, defer),
                 (DeviceMessage::Seen(id), _) => self.handle_seen(device, id),

@@ -61,7 +61,7 @@ impl User {
                 let _ = responder.send(Ok(Applied { at: applied.at, reply, effects: Vec::new() }));
             }
             (ReplyTo::Visible { connection, visibility, .. }, _) => self.handle_visibility_applied(&mut output, connection, visibility),
-            (ReplyTo::Gone { .. } | ReplyTo::Nobody, _) => {}
+            (ReplyTo::Gone { .. } | ReplyTo::Used(_) | ReplyTo::Nobody, _) => {}
             (ReplyTo::Attach { .. } | ReplyTo::Device { .. } | ReplyTo::Request(_), reply) => {
                 unreachable!("reply does not match the command: {reply:?}")
             }
@@ -192,7 +192,7 @@ impl User {
     fn handle_failure(&mut self, reply_to: ReplyTo, error: ProposeError, context: &mut Context<Self>) {
         match reply_to {
             // The edge keeps the request and resends it with the next attach, until it times out.
-            ReplyTo::Attach { attempt, .. } | ReplyTo::Device { attempt, .. } => self.reattach_if_current(attempt),
+            ReplyTo::Attach { attempt, .. } | ReplyTo::Device { attempt, .. } | ReplyTo::Used(attempt) => self.reattach_if_current(attempt),
             // No campaign can be requested until the upgrade is complete.
             ReplyTo::Request(request) if error == ProposeError::TooNew => {
                 let mut output = StepOutput::default();

@@ -379,6 +379,10 @@ impl Proposer {
                 }
             }
             Command::Attach { attach, .. } => attach.waited = self.stamper.ledger_span(attach.waited),
+            Command::AttachWithUse { attach, idle, .. } => {
+                attach.waited = self.stamper.ledger_span(attach.waited);
+                *idle = self.stamper.ledger_span(*idle);
+            }
             Command::Track { track: Track { occurred_at: Some(at), .. }, .. }
             | Command::TrackWithValues { track: Track { occurred_at: Some(at), .. }, .. }
             | Command::Identify { identify: Identify { occurred_at: Some(at), .. }, .. } => *at = at.plus(Millis(self.stamper.ahead_ms())),
@@ -425,9 +429,7 @@ impl Proposer {
                 (queued.done)(Err(ProposeError::Unavailable));
                 continue;
             }
-            if let Command::Attach { attach, .. } = &mut queued.command {
-                attach.waited.0 += Millis::from(now.saturating_duration_since(queued.queued_at)).0;
-            }
+            add_queue_delay(&mut queued.command, Millis::from(now.saturating_duration_since(queued.queued_at)));
             let Some(command) = queued.command.for_version(version) else {
                 (queued.done)(Err(ProposeError::TooNew));
                 continue;
@@ -603,6 +605,16 @@ async fn until(moment: Option<Instant>) {
 async fn until_released(holding: &mut Option<Hold>) {
     if let Some(hold) = holding {
         hold.released().await;
+    }
+}
+
+/// Adds the time that an attach waited in the queue to the ages that it reports.
+fn add_queue_delay(command: &mut Command, delay: Millis) {
+    if let Command::Attach { attach, .. } | Command::AttachWithUse { attach, .. } = command {
+        attach.waited.0 += delay.0;
+    }
+    if let Command::AttachWithUse { idle, .. } = command {
+        idle.0 = idle.0.saturating_add(delay.0);
     }
 }
 

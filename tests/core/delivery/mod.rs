@@ -8,3 +8,4 @@ mod groups;
 mod offline;
 mod outcomes;
 pub mod merges;
+mod timing;

@@ -158,7 +158,9 @@ impl Edges {
                 self.receive_reply(connection, reply);
             }
             // Updates and grants do not change which keys are on screen.
-            Message::Action(Action::Update { .. } | Action::PersonalUpdate { .. } | Action::Grant { .. } | Action::OfferTiming(_)) => {}
+            Message::Action(
+                Action::Update { .. } | Action::PersonalUpdate { .. } | Action::Grant { .. } | Action::OfferTiming(_) | Action::ReportUse,
+            ) => {}
             Message::Action(Action::CaughtUp) => {
                 assert!(!state.is_caught_up, "a connection was caught up twice");
                 state.is_caught_up = true;

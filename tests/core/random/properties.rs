@@ -33,6 +33,9 @@ pub enum Step {
     Attach { user: u8, device: u8, kind: u16 },
     Detach { user: u8, device: u8, lost: bool },
     Visible { user: u8, device: u8, visible: bool },
+    Use { user: u8, device: u8 },
+    Release { user: u8, device: u8 },
+    MissProbe { user: u8, device: u8 },
     Ack { user: u8, device: u8, id: u8, step: u8 },
     Dismiss { user: u8, device: u8, id: u8 },
     Defer { user: u8, device: u8, pick: u8, is_deferred: bool },
@@ -56,6 +59,7 @@ impl Step {
     /// Returns the first rule version that has the step's command.
     fn version(&self) -> Version {
         match self {
+            Step::Use { .. } | Step::Release { .. } | Step::MissProbe { .. } => USE_REPORTS,
             Step::Archive { .. } => Version::NINTH,
             Step::End { .. } | Step::ResponseStore { .. } | Step::Defer { .. } => Version::SEVENTH,
             Step::Campaign { .. } | Step::TakeBack { .. } | Step::Pause { .. } | Step::List { .. } | Step::SignOut { .. } => {
@@ -73,6 +77,9 @@ impl Step {
             | Step::Attach { user, .. }
             | Step::Detach { user, .. }
             | Step::Visible { user, .. }
+            | Step::Use { user, .. }
+            | Step::Release { user, .. }
+            | Step::MissProbe { user, .. }
             | Step::Ack { user, .. }
             | Step::Dismiss { user, .. }
             | Step::Defer { user, .. }
@@ -100,6 +107,9 @@ pub fn steps() -> impl Strategy<Value = Vec<Step>> {
         5 => (0..2u8, 0..4u8, any::<u16>()).prop_map(|(user, device, kind)| Step::Attach { user, device, kind }),
         3 => (0..2u8, 0..4u8, any::<bool>()).prop_map(|(user, device, lost)| Step::Detach { user, device, lost }),
         4 => (0..2u8, 0..4u8, any::<bool>()).prop_map(|(user, device, visible)| Step::Visible { user, device, visible }),
+        4 => (0..2u8, 0..4u8).prop_map(|(user, device)| Step::Use { user, device }),
+        1 => (0..2u8, 0..4u8).prop_map(|(user, device)| Step::Release { user, device }),
+        1 => (0..2u8, 0..4u8).prop_map(|(user, device)| Step::MissProbe { user, device }),
         14 => (0..2u8, 0..4u8, 0..8u8, 0..5u8).prop_map(|(user, device, id, step)| Step::Ack { user, device, id, step }),
         2 => (0..2u8, 0..4u8, 0..8u8).prop_map(|(user, device, id)| Step::Dismiss { user, device, id }),
         5 => (0..2u8, 0..4u8, any::<u8>(), any::<bool>()).prop_map(|(user, device, pick, is_deferred)| Step::Defer { user, device, pick, is_deferred }),
@@ -148,6 +158,8 @@ pub fn settings() -> Settings {
 
 /// The bits of an engagement's `kind` that select fields of rule version 1.
 const ORIGINAL_FIELD_BITS: u16 = 0xff;
+/// The first rule version that follows the use of devices.
+const USE_REPORTS: Version = Version(13);
 /// The campaign with a long window.
 const LASTING_ID: u8 = 7;
 /// Long enough for a cleanup scan to start and finish.
@@ -289,11 +301,21 @@ impl World {
             _ if self.ledger.settings().version < step.version() => Vec::new(),
             Step::Publish { user, id, kind } => self.publish(user, id, kind),
             Step::Attach { user, device, kind } => self.attach(user, device, kind),
-            Step::Detach { user, device, lost } => {
-                let Some(connection) = self.live.remove(&(user, device)) else { return Vec::new() };
-                self.screens.remove(&connection);
-                let departure = if lost { Departure::Lost } else { Departure::Closed };
-                vec![self.apply(Command::Detach { user: user_id(user), device: device_id(device), connection, departure })]
+            Step::Detach { user, device, lost } => self.detach(user, device, if lost { Departure::Lost } else { Departure::Closed }),
+            Step::MissProbe { user, device } => self.detach(user, device, Departure::Unresponsive),
+            Step::Use { user, device } => {
+                let Some(connection) = self.live.get(&(user, device)).copied() else { return Vec::new() };
+                vec![self.apply(Command::Used {
+                    user: user_id(user),
+                    device: device_id(device),
+                    connection,
+                    visibility: Visibility::Visible,
+                })]
+            }
+            Step::Release { user, device } => {
+                let Some(connection) = self.live.get(&(user, device)).copied() else { return Vec::new() };
+                let visibility = Visibility::Released;
+                vec![self.apply(Command::Visible { user: user_id(user), device: device_id(device), connection, visibility })]
             }
             Step::Visible { user, device, visible } => {
                 let Some(connection) = self.live.get(&(user, device)).copied() else { return Vec::new() };
@@ -546,6 +568,12 @@ impl World {
         vec![applied]
     }
 
+    fn detach(&mut self, user: u8, device: u8, departure: Departure) -> Vec<Applied> {
+        let Some(connection) = self.live.remove(&(user, device)) else { return Vec::new() };
+        self.screens.remove(&connection);
+        vec![self.apply(Command::Detach { user: user_id(user), device: device_id(device), connection, departure })]
+    }
+
     fn attach(&mut self, user: u8, device: u8, kind: u16) -> Vec<Applied> {
         self.connections += 1;
         let connection = ConnectionId { edge: EdgeId(self.edge), number: self.connections };
@@ -568,7 +596,11 @@ impl World {
             context: if device % 2 == 1 { context("ios") } else { Default::default() },
             ..Attach::new(device_id(device), connection)
         };
-        let command = Command::Attach { user: user_id(user), attach };
+        let reports_use = self.ledger.settings().version >= USE_REPORTS && kind >> 14 > 0;
+        let command = match reports_use {
+            true => Command::AttachWithUse { user: user_id(user), attach, idle: Millis(u64::from(kind >> 10 & 3) * 6_000) },
+            false => Command::Attach { user: user_id(user), attach },
+        };
         let quiet = self.ledger.quiet_window(&command, LedgerTime(self.now));
         let applied = self.commit(command);
         if let Some(window) = quiet {
@@ -712,7 +744,12 @@ impl World {
                     let is_shown = is_over || screen.is_none_or(|screen| screen.contains(&(id.to_string(), *window)));
                     assert!(is_shown, "{id} was updated on a connection that does not show it");
                 }
-                Action::Grant { .. } | Action::Progress { .. } | Action::Window(_) | Action::CaughtUp | Action::OfferTiming(_) => {}
+                Action::Grant { .. }
+                | Action::Progress { .. }
+                | Action::Window(_)
+                | Action::CaughtUp
+                | Action::OfferTiming(_)
+                | Action::ReportUse => {}
             }
         }
         for (id, totals) in &self.archived {

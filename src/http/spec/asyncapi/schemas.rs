@@ -45,7 +45,8 @@ pub fn from_client() -> Vec<(&'static str, Value)> {
         ),
         ("Track", track()),
         ("Request", message("request", &["id"], json!({"id": about(id(), "The campaign to open."), "ref": optional(number_of_client())}))),
-        ("Visible", message("visible", &["visible"], json!({"visible": {"type": "boolean"}}))),
+        ("Visible", visible()),
+        ("Used", message("used", &[], json!({}))),
         ("Seen", message("seen", &["id"], json!({"id": id()}))),
         ("Token", message("token", &["token"], json!({"token": token()}))),
         ("Ping", message("ping", &[], json!({"ref": optional(number_of_client())}))),
@@ -88,6 +89,7 @@ pub fn from_server() -> Vec<(&'static str, Value)> {
             ),
         ),
         ("Grant", message("grant", &["id", "window", "request"], json!({"id": id(), "window": window_id(), "request": request()}))),
+        ("ReportUse", message("report_use", &[], json!({}))),
         ("Notice", message("notice", &["id", "payload", "at"], json!({"id": id(), "payload": payload(), "at": time()}))),
         ("WindowOpened", message("window", &["window"], json!({"window": window()}))),
         ("Tracked", message("tracked", &[], json!({"ref": number_of_client()}))),
@@ -153,6 +155,7 @@ fn hello() -> Value {
         "visitor_token": {"type": ["string", "null"], "description": "A visitor's token. That visitor is merged into the signed-in user before any offer. An invalid token or a failed merge does not fail the hello."},
         "device": about(enums::device_id(), "Device ID, generated and stored by the client. With a link's token, the server replaces it with a reserved ID."),
         "visible": {"type": ["boolean", "null"], "description": "Whether the app is visible. Defaults to `true`."},
+        "idle_ms": {"type": ["number", "null"], "minimum": 0, "description": "Time since the user last used this device. With it, the client must respond to `report_use`. More than 30 days count as 30 days."},
         "max_in_flight": {"type": ["integer", "null"], "minimum": 1, "maximum": MAX_IN_FLIGHT_MAX, "description": format!("Maximum number of unsettled offers on the connection. One requested offer may exceed it. Defaults to {MAX_IN_FLIGHT_DEFAULT}.")},
         "acks": {"type": ["array", "null"], "maxItems": HELLO_KEYS_MAX, "items": reference("HelloAck"), "description": "Acks that have not been confirmed yet. A rejected ack gets an `error` at the same position in the welcome."},
         "dismissals": {"type": ["array", "null"], "maxItems": HELLO_KEYS_MAX, "items": reference("HelloDismissal"), "description": "Dismisses that have not been confirmed yet. They are applied after `acks`."},
@@ -162,6 +165,14 @@ fn hello() -> Value {
         "client": {"description": "Client name and version as a string. Informational only."},
     });
     message("hello", &["device"], fields)
+}
+
+fn visible() -> Value {
+    let fields = json!({
+        "visible": {"type": "boolean"},
+        "release": {"type": ["boolean", "null"], "description": "With `visible: false`: the device gives up its grace period, so its deliveries can move immediately."},
+    });
+    message("visible", &["visible"], fields)
 }
 
 fn track() -> Value {

@@ -79,6 +79,13 @@ pub(crate) struct Delivery {
     /// Set together with `is_requested`, from rule version 10.
     #[serde(default)]
     pub request: Option<Box<Request>>,
+    /// A hash of the device that holds a single-holder delivery or held it last. 0 if there is none, and before rule
+    /// version 13. 32 bits fit in the struct's padding.
+    #[serde(default)]
+    pub last_holder: u32,
+    /// Whether the delivery moved to that device, and the user has not used the device since.
+    #[serde(default)]
+    pub is_unattended: bool,
 }
 impl_extensible!(
     Delivery,
@@ -88,8 +95,9 @@ impl_extensible!(
     until 12: Delivery::fits_12_fields,
     until 14: Delivery::fits_14_fields,
     until 16: Delivery::fits_16_fields,
-    until 20: |delivery| !delivery.is_exempt(),
-    until 21: Delivery::fits_21_fields
+    until 20: Delivery::fits_20_fields,
+    until 21: Delivery::fits_21_fields,
+    until 23: Delivery::fits_23_fields
 );
 
 /// The parts of a delivery that are needed only once a device is involved.
@@ -155,12 +163,20 @@ impl Delivery {
 
     /// Returns whether rule version 7 can decode the delivery's own fields.
     pub fn fits_16_fields(&self) -> bool {
-        self.outdated_revision == 0 && self.source.is_none() && !self.is_target_missing && self.arm.is_none() && !self.is_exempt()
+        self.outdated_revision == 0 && self.source.is_none() && !self.is_target_missing && self.arm.is_none() && self.fits_20_fields()
+    }
+
+    fn fits_20_fields(&self) -> bool {
+        !self.is_exempt() && self.fits_23_fields()
     }
 
     /// Returns whether rule version 9 can decode the delivery's own fields.
     pub fn fits_21_fields(&self) -> bool {
-        !self.is_on_demand() && self.request.is_none()
+        !self.is_on_demand() && self.request.is_none() && self.fits_23_fields()
+    }
+
+    fn fits_23_fields(&self) -> bool {
+        self.last_holder == 0 && !self.is_unattended
     }
 
     /// Returns the revision that was last sent to a holder.
@@ -308,6 +324,14 @@ impl Delivery {
         self.advanced_by != 0 && self.advanced_by != device_hash(device)
     }
 
+    pub fn set_last_holder(&mut self, device: &DeviceId) {
+        self.last_holder = holder_hash(device);
+    }
+
+    pub fn was_last_held_by(&self, device: &DeviceId) -> bool {
+        self.last_holder == holder_hash(device)
+    }
+
     /// Returns a value that orders deliveries by progress.
     pub fn progress(&self, counts_data: bool) -> (u8, bool, State) {
         (self.step, counts_data && self.data().is_some(), self.state)
@@ -385,8 +409,9 @@ impl Delivery {
 
     /// Returns a copy without holders that is not offered before `at`.
     pub fn without_holders(&self, at: LedgerTime) -> Delivery {
-        // The target's shard may run older rules, which cannot decode `corrections`.
-        let mut delivery = Delivery { waits_until: self.waits_until.max(at), corrections: 0, ..self.clone() };
+        // The target's shard may run older rules, which cannot decode `corrections` or the last holder.
+        let mut delivery = Delivery { corrections: 0, last_holder: 0, is_unattended: false, ..self.clone() };
+        delivery.waits_until = self.waits_until.max(at);
         delivery.update_device_state(|devices| (devices.holders, devices.former) = (Vec::new(), Vec::new()));
         delivery
     }
@@ -543,6 +568,10 @@ impl Delivery {
 
 fn device_hash(device: &DeviceId) -> u8 {
     (xxh3_64(device.as_str().as_bytes()) % 255) as u8 + 1
+}
+
+fn holder_hash(device: &DeviceId) -> u32 {
+    (xxh3_64(device.as_str().as_bytes()) as u32).max(1)
 }
 
 /// Returns the size of an engagement as counted by the replay buffer.

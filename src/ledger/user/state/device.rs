@@ -14,8 +14,10 @@ pub(crate) struct Device {
     /// The connection that receives effects, or the last one while the device is on a lease.
     pub connection: ConnectionId,
     pub connected_at: LedgerTime,
+    /// Invariant: not `Released`.
     pub visibility: Visibility,
-    /// The device with the highest value became visible last. 0 if it is not known to have been visible.
+    /// The device with the highest value became visible last. 0 if it is not known to have been visible. From rule
+    /// version 13, it only orders uses at the same time.
     pub visible_order: u64,
     pub max_in_flight: u16,
     /// Set if the connection was lost. Until then the device keeps its deliveries but receives nothing.
@@ -31,6 +33,8 @@ pub(crate) struct Device {
     /// Whether this is the reserved device of a link. Before rule version 9, its ID is like any other.
     #[serde(default)]
     pub is_link: bool,
+    #[serde(default)]
+    pub usage: Usage,
 }
 impl_extensible!(
     Device,
@@ -38,12 +42,47 @@ impl_extensible!(
     first: &'de str,
     as_released: |device| device.hidden_since.is_none() && device.issued_at == 0 && device.fits_9_fields(),
     until 9: Device::fits_9_fields,
-    until 10: |device| !device.is_link
+    until 10: |device| !device.is_link && device.fits_11_fields(),
+    until 11: Device::fits_11_fields
 );
+
+/// The user's use of a device. It keeps its default before rule version 13. See `user::usage`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Usage {
+    /// The last known use, or 0 if there is none. The device used last does not report its later uses.
+    pub used_at: LedgerTime,
+    /// Whether the client reports use. Otherwise its use is to become visible.
+    pub is_reported: bool,
+    /// Whether the client was asked to report its next use, and has not done so yet.
+    pub is_asked: bool,
+    /// Invariant: set only for the device used last, while it is hidden or not attached.
+    pub grace_period: Option<GracePeriod>,
+}
+
+/// The time in which a device that has hidden or disconnected keeps its deliveries and its turn for new offers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct GracePeriod {
+    pub until: LedgerTime,
+    /// Whether the client closed its connection. The device is then on a lease that ends with this period.
+    pub has_closed: bool,
+}
 
 impl Device {
     fn fits_9_fields(&self) -> bool {
-        self.context.is_default() && !self.is_link
+        self.context.is_default() && !self.is_link && self.fits_11_fields()
+    }
+
+    fn fits_11_fields(&self) -> bool {
+        self.usage == Usage::default()
+    }
+
+    /// Returns a value that orders devices by their last use.
+    pub fn use_order(&self) -> (LedgerTime, u64) {
+        (self.usage.used_at, self.visible_order)
+    }
+
+    pub fn is_in_grace_period(&self) -> bool {
+        self.usage.grace_period.is_some()
     }
 
     /// Returns whether the device is attached and runs the app.
@@ -66,7 +105,7 @@ impl Device {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Devices {
     list: Vec<Device>,
-    /// The number of times that any device became visible.
+    /// The highest `visible_order` so far.
     visible_count: u64,
 }
 
@@ -117,6 +156,23 @@ impl Devices {
         (!gets_confirm).then_some(connection)
     }
 
+    pub fn used_last(&self) -> Option<&Device> {
+        self.list.iter().max_by_key(|device| device.use_order())
+    }
+
+    pub fn is_used_last(&self, id: &DeviceId) -> bool {
+        self.used_last().is_some_and(|device| device.id == *id)
+    }
+
+    /// Records a use at `at`, which comes after every other use at that time.
+    pub fn mark_used(&mut self, id: &DeviceId, at: LedgerTime) {
+        let order = self.visible_count + 1;
+        let Some(device) = self.get_mut(id) else { return };
+        device.usage.used_at = at;
+        device.visible_order = order;
+        self.visible_count = order;
+    }
+
     /// Inserts or replaces a newly connected device. If visible, it becomes the active device.
     pub fn put(&mut self, mut device: Device) {
         if device.visibility == Visibility::Visible {
@@ -142,16 +198,19 @@ impl Devices {
         self.list.retain(|device| device.id != *id);
     }
 
-    /// Updates a device's visibility and records `at` as the time that it became hidden. Idempotent.
-    pub fn set_visibility(&mut self, id: &DeviceId, visibility: Visibility, at: Option<LedgerTime>) {
+    /// Updates a device's visibility and records `at` as the time that it became hidden. Idempotent. Returns whether
+    /// the device became visible.
+    pub fn set_visibility(&mut self, id: &DeviceId, visibility: Visibility, at: Option<LedgerTime>) -> bool {
         let order = self.visible_count + 1;
-        let Some(device) = self.get_mut(id) else { return };
+        let Some(device) = self.get_mut(id) else { return false };
         let becomes_visible = visibility == Visibility::Visible && device.visibility == Visibility::Hidden;
-        device.visibility = visibility;
+        device.visibility = visibility.without_release();
         device.hidden_since = if visibility == Visibility::Visible { None } else { device.hidden_since.or(at) };
-        if becomes_visible {
+        // For a client that reports use, this is no use.
+        if becomes_visible && !device.usage.is_reported {
             device.visible_order = order;
             self.visible_count = order;
         }
+        becomes_visible
     }
 }

@@ -78,6 +78,8 @@ impl Spread {
             is_requested: false,
             origin: Origin::Ordinary,
             request: None,
+            last_holder: 0,
+            is_unattended: false,
         }
     }
 
