@@ -10,7 +10,7 @@
 //!
 //! [`facts`] indexes a history in one pass. Each rule then visits its own entries once and uses binary search or hash
 //! lookups, so a full check takes O(n log n). Only G11 and G12 compare all acks of a delivery with each other, once
-//! per export.
+//! per export. S1 compares all connections of a user who reports use.
 //!
 //! | Module | Rule names |
 //! |---|---|
@@ -29,6 +29,7 @@
 //! | [`responses`] | `G11`, `G12` |
 //! | [`variants`](rules::variants) | `G13` |
 //! | [`cap`](rules::cap) | `G14` |
+//! | `usage` | `S1` |
 //! | [`phantom`] | `phantom` |
 //! | [`live`] | `twice`, `in flight` |
 //! | [`offer_count`] | `max offers` |
@@ -44,7 +45,7 @@
 //! Inconsistent entries are reported under the rule `history`, because a malformed history proves nothing.
 //!
 //! `tests/planted.rs` shows that each rule detects violations, and `tests/unusual.rs` guards against false positives.
-//! The other files in `tests/` have both kinds for G11 to G15, triggers and requests.
+//! The other files in `tests/` have both kinds for G11 to G15, S1, triggers and requests.
 
 pub mod rules;
 #[cfg(test)]
@@ -112,6 +113,7 @@ const RULES: &[fn(&Facts<'_>) -> Vec<Violation>] = &[
     rules::offer_count::violations,
     rules::campaigns::violations,
     rules::requests::violations,
+    rules::usage::violations,
     rules::replicas::violations,
 ];
 

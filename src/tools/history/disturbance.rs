@@ -98,6 +98,11 @@ impl Faults {
         self.disturbed.get(node).is_some_and(|spans| spans.meets(from, to, grace))
     }
 
+    /// Like [`Faults::disturbs`], for all nodes.
+    pub(super) fn disturbs_any_node(&self, (from, to): (u64, u64), grace: u64) -> bool {
+        self.disturbed.values().any(|spans| spans.meets(from, to, grace))
+    }
+
     /// Returns whether a node may have been unable to reach the owners at time `t`.
     pub(super) fn is_silenced(&self, node: &str, t: u64) -> bool {
         self.of_node.get(node).is_some_and(|faults| Spans::of(spans(faults, u64::MAX, Fault::silences)).meets(t, t, 0))

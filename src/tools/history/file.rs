@@ -154,6 +154,10 @@ fn renumber(what: &mut Event, process: u16) -> Result<(), u64> {
         | Event::Requested { session, .. }
         | Event::Link { session, .. }
         | Event::End { session, .. }
+        | Event::Idle { session, .. }
+        | Event::ReportUse { session }
+        | Event::Used { session }
+        | Event::Release { session }
         | Event::Ended { session, .. } => session,
         Event::Run(_)
         | Event::Rules { .. }

@@ -435,6 +435,21 @@ pub enum Event {
     EndCampaign {
         id: String,
     },
+    /// The session's hello had this `idle_ms`.
+    Idle {
+        session: Session,
+        idle_ms: u64,
+    },
+    ReportUse {
+        session: Session,
+    },
+    Used {
+        session: Session,
+    },
+    /// The session's last `visible` had `release`.
+    Release {
+        session: Session,
+    },
 }
 
 impl Event {
@@ -494,6 +509,10 @@ impl Event {
             Event::Link { .. } => "link",
             Event::Rules { .. } => "rules",
             Event::EndCampaign { .. } => "end_campaign",
+            Event::Idle { .. } => "idle",
+            Event::ReportUse { .. } => "report_use",
+            Event::Used { .. } => "used",
+            Event::Release { .. } => "release",
         }
     }
 

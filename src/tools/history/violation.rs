@@ -73,6 +73,10 @@ pub fn about<'a>(entries: &'a [Entry], violation: &Violation) -> Vec<&'a Entry> 
         | Event::Visible { session, .. }
         | Event::End { session, .. }
         | Event::Link { session, .. }
+        | Event::Idle { session, .. }
+        | Event::ReportUse { session }
+        | Event::Used { session }
+        | Event::Release { session }
         | Event::Ended { session, .. } => seen_by.contains(session),
         Event::Request { session, id, .. } | Event::Requested { session, id, .. } => *id == key.id && seen_by.contains(session),
         _ => false,
@@ -126,6 +130,10 @@ pub fn session_of(what: &Event) -> Option<Session> {
         | Event::Link { session, .. }
         | Event::Visible { session, .. }
         | Event::End { session, .. }
+        | Event::Idle { session, .. }
+        | Event::ReportUse { session }
+        | Event::Used { session }
+        | Event::Release { session }
         | Event::Ended { session, .. } => Some(*session),
         _ => None,
     }

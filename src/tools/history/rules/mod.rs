@@ -28,5 +28,6 @@ pub mod triggers;
 pub mod variants;
 pub mod cap;
 pub mod requests;
+pub(super) mod usage;
 pub(super) mod erased;
 mod freed;

@@ -12,6 +12,7 @@
 //! median. A lost connection's lease may then end early by a small step, but must still be complete in ledger time.
 
 use super::requests::has_requested;
+use super::usage::reports_use;
 use crate::tools::history::Violation;
 use crate::tools::history::connection::Connection;
 use crate::tools::history::facts::{Delivery, Facts};
@@ -221,11 +222,11 @@ impl Move<'_, '_> {
         });
         let by_server =
             connection.ended.is_some_and(|(t, code)| if code.is_some() { self.in_flight(t) } else { self.lost_lease_over(connection, t) });
-        // A request moves a delivery without waiting, so the holder can close before its withdraw arrives.
+        // A request or a use moves a delivery without waiting, so the holder can close before its withdraw arrives.
         let closed_in_flight = connection.end.is_some_and(|(t, leave)| matches!(leave, Leave::Closed) && self.in_flight(t));
         by_client
             || by_server
-            || closed_in_flight && self.is_requested()
+            || closed_in_flight && self.may_leave_visible(connection)
             || self.was_free_by_fault(connection)
             || self.is_unseen(connection)
     }
@@ -260,7 +261,22 @@ impl Move<'_, '_> {
         let node_died = silenced.into_iter().any(|recorded| recorded.kind.silences() && went_dead(recorded.t));
         let is_hidden = connection.hidden.is_some_and(|t| self.before_new(t) && connection.over().is_none_or(|over| t <= over));
         let was_dead = lost.is_some_and(|t| self.in_flight(t)) || (connection.over().is_some() && self.was_silent(connection));
-        lost.is_some_and(went_dead) || node_died || (is_hidden || self.is_requested()) && (was_dead || self.may_have_lost_withdraw())
+        lost.is_some_and(went_dead)
+            || node_died
+            || (is_hidden || self.may_leave_visible(connection)) && (was_dead || self.may_have_lost_withdraw())
+    }
+
+    /// Returns whether the ledger may take the delivery from this holder while it is visible. If the delivery had moved
+    /// there, any use of another device may do that (S1).
+    fn may_leave_visible(&self, connection: &Connection<'_>) -> bool {
+        let is_earlier_offer = |position: &usize| {
+            *position != self.old.position && matches!(self.facts.entries[*position].what, Event::Offer { at, .. } if at <= self.old.at)
+        };
+        let may_have_moved = || {
+            matches!(self.facts.entries[self.old.position].what, Event::Offer { offer: 2.., .. })
+                || self.facts.delivery(self.key).is_some_and(|delivery| delivery.seen.iter().any(is_earlier_offer))
+        };
+        self.is_requested() || reports_use(self.facts, connection) && may_have_moved()
     }
 
     /// Returns whether the second device has requested the delivery, which takes it from a visible holder too.

@@ -96,8 +96,9 @@ fn errors(facts: &Facts<'_>, connection: &Connection<'_>, ids: &FinalIds<'_>) ->
 /// messages before the history does, because latency varies and pings are not recorded.
 fn exceeds_message_rate(facts: &Facts<'_>, connection: &Connection<'_>, around_us: u64) -> bool {
     // An ack without a reference is part of the hello.
-    let is_message =
-        |entry: &&Entry| matches!(entry.what, Event::Ack { reference: Some(_), .. } | Event::Request { .. } | Event::Visible { .. });
+    let is_message = |entry: &&Entry| {
+        matches!(entry.what, Event::Ack { reference: Some(_), .. } | Event::Request { .. } | Event::Visible { .. } | Event::Used { .. })
+    };
     let mut refilled_at_us = 0;
     connection.seen.iter().map(|position| &facts.entries[*position]).filter(is_message).any(|message| {
         refilled_at_us = message.t.max(refilled_at_us).saturating_add(MESSAGE_INTERVAL_US);

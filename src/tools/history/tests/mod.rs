@@ -13,3 +13,4 @@ pub(super) mod samples;
 mod slow;
 mod triggers;
 mod variants;
+mod usage;

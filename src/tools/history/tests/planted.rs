@@ -8,7 +8,7 @@ use super::samples::{Sample, key, payload};
 use crate::tools::history::record::{Event, Fault, Key, Leave, Publish, Targets, Transport, Window};
 
 /// All rule names.
-pub const NAMES: [&str; 32] = [
+pub const NAMES: [&str; 33] = [
     "G1",
     "G10",
     "G11",
@@ -23,6 +23,7 @@ pub const NAMES: [&str; 32] = [
     "G6",
     "G8",
     "G9",
+    "S1",
     "buffer",
     "campaign",
     "carry",
@@ -265,6 +266,7 @@ fn running() -> Vec<Planted> {
         ("ack without a response", "G8", Sample::held().ack(1, 1).wait(500).end(1, Leave::Closed)),
         ("hello without a response", "G8", Sample::held().then(stranger("n1")).wait(500).end(1, Leave::Closed)),
         ("offered one event too early", "trigger", super::triggers::one_short().offer(1, 1)),
+        ("an offer passes over the device used last", "S1", super::usage::on_phone().offer(2, 1)),
         ("two offers under a cap of one", "G14", super::cap::history("offered a 1, offered b 1")),
         ("manual campaign offered automatically", "request", super::requests::history("once manual, offer w1")),
         ("completed campaign returns", "G15", super::requests::history("rules 10, repeat automatic, offer w1, completed w1, offer w2")),
