@@ -11,6 +11,7 @@ use crate::checks::holders::Screen;
 use crate::clients::device::Device;
 use crate::clients::device_state::{NEVER, Pending, Shown};
 use crate::clients::record::{self, ConfirmMessage, ErrorMessage, number};
+use crate::clients::usage::Usage;
 use crate::context::{Phase, user_name};
 use crate::coverage;
 use crate::network::client_net::{Socket, SocketEvent};
@@ -138,12 +139,15 @@ impl<'a> Connection<'a> {
         Disconnect { session, was_welcomed, was_voluntary: false, code, after_ms, open_socket: None }
     }
 
-    fn depart(self, departure: Departure) -> Disconnect {
+    fn depart(mut self, departure: Departure) -> Disconnect {
         let (session, was_welcomed) = (self.session, self.was_welcomed);
         let disconnect = Disconnect { session, was_welcomed, was_voluntary: true, ..Disconnect::default() };
         match departure {
             Departure::Overlap => return Disconnect { open_socket: Some(self.socket), ..disconnect },
             Departure::Leave(leave) => {
+                if leave == Leave::Closed && self.was_welcomed && self.releases() {
+                    self.release();
+                }
                 self.device.context.record(Event::End { session, leave });
                 match leave {
                     Leave::Closed => self.socket.close(),
@@ -199,6 +203,7 @@ impl<'a> Connection<'a> {
             }
             Some("requested") => record::requested(&context, session, message),
             Some("window") => context.record(Event::Window { session, window: record::parse_window(message) }),
+            Some("report_use") => self.on_report_use(),
             Some("update") => coverage::count("update"),
             Some("notice") => self.on_notice(message),
             Some("bye") => self.after_ms = message["after_ms"].as_u64().unwrap_or(0),
@@ -257,6 +262,35 @@ impl<'a> Connection<'a> {
         self.device.state.on_error((error.reference, error.key.as_ref()), error.retry.then_some(retry_at_us));
     }
 
+    fn on_report_use(&mut self) {
+        coverage::count("use_asked");
+        self.device.context.record(Event::ReportUse { session: self.session });
+        if let Some(usage) = &mut self.device.usage {
+            usage.is_asked = true;
+        }
+    }
+
+    /// Sometimes lets the user use a visible device, and reports that if the server has asked for it.
+    fn poll_input(&mut self, now_us: u64) {
+        if self.is_visible && self.device.usage.as_mut().is_some_and(|usage| usage.poll_input(now_us)) {
+            coverage::count("use_reported");
+            self.device.context.record(Event::Used { session: self.session });
+            self.socket.send_text(json!({"type": "used"}).to_string());
+        }
+    }
+
+    fn releases(&mut self) -> bool {
+        self.device.usage.as_mut().is_some_and(Usage::releases)
+    }
+
+    /// Hides the device without a grace period.
+    fn release(&self) {
+        coverage::count("released");
+        self.device.context.record(Event::Visible { session: self.session, visible: false });
+        self.device.context.record(Event::Release { session: self.session });
+        self.socket.send_text(json!({"type": "visible", "visible": false, "release": true}).to_string());
+    }
+
     fn on_notice(&mut self, message: &Value) {
         coverage::count("notice");
         if self.device.link.is_some() {
@@ -311,7 +345,7 @@ impl<'a> Connection<'a> {
         since.is_some_and(|since| now_us > since + self.response_timeout_us)
     }
 
-    /// Occasionally toggles the device's visibility, sends a ping, refreshes the token, or requests a campaign.
+    /// Occasionally toggles the visibility, reports a use, sends a ping, refreshes the token, or requests a campaign.
     fn periodic_check(&mut self, now_us: u64) {
         if now_us < self.next_check_us {
             return;
@@ -326,9 +360,14 @@ impl<'a> Connection<'a> {
         if visible != self.is_visible {
             self.is_visible = visible;
             coverage::count("turned");
-            self.device.context.record(Event::Visible { session: self.session, visible });
-            self.socket.send_text(json!({"type": "visible", "visible": visible}).to_string());
+            if !visible && self.releases() {
+                self.release();
+            } else {
+                self.device.context.record(Event::Visible { session: self.session, visible });
+                self.socket.send_text(json!({"type": "visible", "visible": visible}).to_string());
+            }
         }
+        self.poll_input(now_us);
         if self.device.chance(0.01) {
             self.socket.send_text(json!({"type": "ping", "ref": 1}).to_string());
         }

@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use crate::clients::connection::{Connection, Disconnect};
 use crate::clients::device_state::{DeviceState, Pending};
 use crate::clients::record;
+use crate::clients::usage::Usage;
 use crate::context::{Context, Phase, sleep_ms};
 use crate::coverage;
 use crate::network::client_net::{Request, Socket, token};
@@ -60,6 +61,8 @@ pub struct Device {
     /// Set until the connection ends, if the user abandons a request: how long the device stays away afterwards.
     pub abandons_for_ms: Option<u64>,
     abandon_rng: StdRng,
+    /// `None` if the client does not report use.
+    pub usage: Option<Usage>,
     /// The node of the last connection attempt.
     node: Option<usize>,
     /// The number of consecutive attempts that got no welcome.
@@ -84,6 +87,7 @@ impl Device {
             completed: BTreeSet::new(),
             abandons_for_ms: None,
             abandon_rng: stream(seed, "abandoned requests"),
+            usage: Usage::draw(seed),
             node: None,
             failures: 0,
         }
@@ -211,6 +215,10 @@ impl Device {
             open: open.clone(),
             transport: Transport::Websocket,
         });
+        let idle_ms = self.usage.as_mut().map(|usage| usage.connect(self.context.now_us(), is_visible));
+        if let Some(idle_ms) = idle_ms {
+            self.context.record(Event::Idle { session, idle_ms });
+        }
         if let Some(link) = &self.link {
             self.context.record(Event::Link { session, campaign: link.campaign.clone() });
         }
@@ -219,7 +227,7 @@ impl Device {
         let open: Vec<Value> = open.iter().map(|key| json!({"id": key.id, "window": key.window})).collect();
         let mut hello = json!({
             "type": "hello", "token": self.token(), "device": self.name, "visible": is_visible, "max_in_flight": max_in_flight,
-            "acks": acks, "dismissals": dismissals, "open": open, "client": "engage-sim",
+            "acks": acks, "dismissals": dismissals, "open": open, "idle_ms": idle_ms, "client": "engage-sim",
         });
         if let Some(token) = &self.merged_token {
             hello["visitor_token"] = json!(token);

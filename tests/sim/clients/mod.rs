@@ -5,3 +5,4 @@ pub mod device;
 pub mod device_state;
 pub mod connection;
 pub mod record;
+pub mod usage;

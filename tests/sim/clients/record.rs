@@ -154,6 +154,7 @@ fn record_message(context: &Context, device_id: DeviceId<'_>, session: Session, 
         Some("welcome") => drop(welcome(context, device_id, session, message)),
         Some("requested") => requested(context, session, message),
         Some("caught_up") => context.record(Event::CaughtUp { session }),
+        Some("report_use") => context.record(Event::ReportUse { session }),
         Some("window") => context.record(Event::Window { session, window: parse_window(message) }),
         Some("error") => drop(error(context, device_id, session, message)),
         _ => {}

@@ -38,6 +38,10 @@ pub const PATHS: &[(&str, u64)] = &[
     ("error_unavailable", 1),
     ("closed_1012", 1),
     ("closed_4409", 1),
+    // Three devices in four report their use.
+    ("use_asked", 50),
+    ("use_reported", 20),
+    ("released", 20),
     // Publishers' errors and retries.
     ("duplicate_after_unknown", 1),
     ("duplicate_of_settled", 5),
