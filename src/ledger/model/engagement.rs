@@ -159,7 +159,7 @@ pub enum Scope {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Targets {
-    /// One holder at a time: the device that became visible last.
+    /// One holder at a time: the visible device that the user used last.
     Active,
     /// Every connected device; the first settling ack wins.
     All,

@@ -190,6 +190,9 @@ impl Inquiry<'_> {
             (None, Some(holder)) => (Cause::Open, format!("it was offered to device {}, which has not shown it yet", holder.device).into()),
             (None, None) if delivery.is_seen() => (Cause::Open, "the user has seen it and can continue on the next visit".into()),
             (None, None) if self.subject.presence == Presence::Offline => NOT_CONNECTED,
+            (None, None) if user.devices.iter().any(|device| device.is_in_grace_period()) => {
+                (Cause::Open, "it waits a few seconds for the device that the user used last".into())
+            }
             (None, None)
                 if self
                     .ledger

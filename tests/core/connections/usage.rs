@@ -1,8 +1,8 @@
 //! A delivery stays with its user (S1): the order of devices, grace periods and unattended deliveries.
 
 use engage::ledger::Command;
+use engage::ledger::campaign::Change;
 use engage::ledger::campaign::options::OnRequest;
-use engage::ledger::campaign::{CampaignSpec, Change};
 use engage::ledger::model::command::{Attach, Departure, Visibility};
 use engage::ledger::model::engagement::{Engagement, Targets};
 use engage::ledger::model::ids::{DeviceId, GroupName};
@@ -11,6 +11,7 @@ use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::ledger::model::version::Version;
 
 use super::show_on::{context, mobile_only};
+use crate::audience::targeting::explain;
 use crate::campaign::campaigns::{edited, nps, put};
 use crate::campaign::responses::{change, reload};
 use crate::delivery::merges::{merge, visitor};
@@ -338,7 +339,7 @@ fn grace_period_holds_the_group_and_no_delivery_for_all() {
 }
 
 #[test]
-fn edit_reaches_the_returning_device_and_pause_keeps_an_unseen_offer() {
+fn edit_reaches_the_returning_device_and_pause_prevents_a_move() {
     let mut harness = on_phone();
     put(&mut harness, nps());
     harness.close("phone");
@@ -347,14 +348,20 @@ fn edit_reaches_the_returning_device_and_pause_keeps_an_unseen_offer() {
     harness.set_visibility("phone", Visibility::Released);
     change(&mut harness, "nps", Change::Pause(true));
     harness.show("phone");
-    let effects = harness.use_device("phone");
-    let is_withdrawn = effects.iter().any(|effect| effect.contains("withdraw"));
-    assert_eq!(is_withdrawn, effects.iter().any(|effect| effect.contains("offer")), "a move never loses the view: {effects:?}");
+    assert_eq!(harness.use_device("phone"), NOTHING, "a paused campaign could not be offered again");
+}
+
+#[test]
+fn explanation_names_the_grace_period() {
+    let mut harness = on_phone();
+    harness.hide("phone");
+    assert_eq!(put(&mut harness, nps()), NOTHING);
+    assert_eq!(explain(&harness).1, "it waits a few seconds for the device that the user used last");
 }
 
 #[test]
 fn request_is_a_use_and_is_attended() {
-    let mut spec: CampaignSpec = nps();
+    let mut spec = nps();
     spec.options.on_request = Some(OnRequest::Once);
     let mut harness = on_phone();
     put(&mut harness, spec);
