@@ -168,7 +168,8 @@ fn estimated_size(item: &Item) -> usize {
 mod tests {
     use super::*;
     use crate::edge::testing::fakes::offer;
-    use crate::ledger::model::effect::{PersonalValues, Round};
+    use crate::ledger::model::command::Visibility;
+    use crate::ledger::model::effect::{OfferTiming, PersonalValues, Round};
     use crate::ledger::model::engagement::{Payload, Scope};
     use crate::ledger::model::ids::VariantId;
 
@@ -177,6 +178,14 @@ mod tests {
         let Action::Offer(mut marked) = offer("a", Scope::User, 1) else { unreachable!() };
         (marked.is_capped, marked.round) = (true, Some(Round { campaign_number: 1, number: 0, repeats_after: None }));
         assert_eq!(action_for_version(Action::Offer(marked), Version::NINTH), Some(offer("a", Scope::User, 1)));
+    }
+
+    #[test]
+    fn edge_of_rules_12_gets_no_use_or_timing() {
+        for item in [Item::Used, Item::Do(Action::ReportUse), Item::Do(Action::OfferTiming(OfferTiming::default()))] {
+            assert_eq!(for_version(item, Version::TWELFTH), None);
+        }
+        assert_eq!(for_version(Item::Visible(Visibility::Released), Version::TWELFTH), Some(Item::Visible(Visibility::Hidden)));
     }
 
     #[test]

@@ -58,6 +58,7 @@ test("a real conversation holds every message in both directions, each as descri
   await conversationOfTwoDevices(spoken);
   await conversationOfOneThatComesBack(spoken);
   await conversationByStream(spoken);
+  await conversationAboutUse(spoken);
   for (const direction of ["client", "server"]) {
     const missing = spoken.types(direction).filter((type) => !spoken.heard[direction].has(type));
     assert.deepEqual(missing, [], `never heard from the ${direction}`);
@@ -201,6 +202,22 @@ async function conversationByStream(spoken) {
   const track = { type: "track", event: "checkout", properties: { total: 80 }, id: "order-1", ref: 5 };
   assert.deepEqual(await post(node, spoken, { token: token(user), device: "d1", messages: [track] }), [{ type: "tracked", ref: 5 }]);
   talk.close();
+}
+
+/** Two devices that report use: the idle one is asked, gets an urgent offer after a use, and releases it. */
+async function conversationAboutUse(spoken) {
+  const user = "use";
+  const phone = await arrived(user, "phone", spoken, { idle_ms: 0 });
+  const desktop = await arrived(user, "desktop", spoken, { idle_ms: 60_000 });
+  await desktop.hear("report_use");
+  desktop.say({ type: "used" });
+  await phone.hear("report_use");
+  await node.api.publish(user, { id: "approve", payload: {}, priority: 100, ttl: "1m", window: "1h" });
+  await desktop.hear("offer", (offer) => offer.urgent && offer.ttl_ms > 0 && offer.fixed_lifetime);
+  desktop.say({ type: "visible", visible: false, release: true });
+  await phone.hear("offer");
+  phone.close();
+  desktop.close();
 }
 
 function hello(user, device, more = {}) {

@@ -14,6 +14,7 @@ mod cursors;
 mod formats;
 mod responses;
 mod surveys;
+mod usage;
 pub mod targeting;
 
 use std::path::{Path, PathBuf};

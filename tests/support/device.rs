@@ -247,6 +247,11 @@ impl Device {
         self.send(&json!({"type": "visible", "visible": false})).await;
     }
 
+    /// Reports that the user has used the device.
+    pub async fn report_use(&mut self) {
+        self.send(&json!({"type": "used"})).await;
+    }
+
     /// Asserts that no message is in flight to this device. An ack for an unknown delivery passes through the ledger,
     /// so its error arrives after the effects of all earlier commands.
     pub async fn assert_silent(&mut self) {

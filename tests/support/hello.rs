@@ -20,6 +20,11 @@ impl Hello {
         self.with("visible", json!(false))
     }
 
+    /// Makes the client report use, and sets the time since its last use.
+    pub fn idle_ms(self, idle_ms: u64) -> Hello {
+        self.with("idle_ms", json!(idle_ms))
+    }
+
     /// Limits the number of unsettled offers.
     pub fn max_in_flight(self, count: u32) -> Hello {
         self.with("max_in_flight", json!(count))

@@ -49,6 +49,21 @@ fn all_message_types_parse() {
 }
 
 #[test]
+fn use_and_release_parse() {
+    assert_eq!(one(r#"{"type":"used"}"#), Ok(ClientMessage::Used));
+    assert_eq!(one(r#"{"type":"visible","visible":false,"release":true}"#), Ok(ClientMessage::Visible(Visibility::Released)));
+    assert_eq!(one(r#"{"type":"visible","visible":true,"release":true}"#), Ok(ClientMessage::Visible(Visibility::Visible)));
+    assert_eq!(code(r#"{"type":"visible","visible":false,"release":1}"#), Code::BadMessage);
+    let hello = |idle_ms: &str| format!(r#"{{"type":"hello","device":"d","idle_ms":{idle_ms}}}"#);
+    for (idle_ms, expected) in [("null", None), ("0", Some(0)), ("12.7", Some(12)), ("1e30", Some(30 * 24 * 3_600_000))] {
+        assert_eq!(one(&hello(idle_ms)).unwrap().into_hello().unwrap().1, expected.map(Millis), "{idle_ms}");
+    }
+    for wrong in ["-1", "\"1\"", "true"] {
+        assert_eq!(code(&hello(wrong)), Code::BadMessage, "{wrong}");
+    }
+}
+
+#[test]
 fn hello_has_defaults_and_limits() {
     let Ok(ClientMessage::Hello(hello)) = one(r#"{"type":"hello","device":"d1","token":"t","client":5,"more":[]}"#) else {
         panic!("expected a hello")

@@ -8,3 +8,4 @@ mod imports;
 pub mod bulk;
 mod experiments;
 mod requests;
+mod usage;

@@ -7,3 +7,4 @@ mod offline;
 mod open;
 mod page_views;
 mod per_device;
+mod usage;
