@@ -51,7 +51,7 @@ pub struct OfferTiming {
     pub is_urgent: bool,
     /// The time from the offer until the `ttl` ends.
     pub ttl_left: Option<Millis>,
-    /// Whether no edit can postpone the offer's expiry.
+    /// Whether no edit can postpone the offer's expiry. Set only for a client that reports use.
     pub has_fixed_lifetime: bool,
 }
 

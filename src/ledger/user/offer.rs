@@ -67,7 +67,9 @@ impl User {
         let mut offer = Box::new(delivery.for_device(device).offer_message(number, context));
         hooks::personalize_offer(self, context, delivery, &mut offer);
         context.send(connection, Action::Offer(offer));
-        let timing = delivery.offer_timing(context);
+        let mut timing = delivery.offer_timing(context);
+        // This flag would be on nearly every offer, and clients that do not report use have no rule that needs it.
+        timing.has_fixed_lifetime &= self.devices.get(device).is_some_and(|device| device.usage.is_reported);
         if context.settings.version.sends_offer_timing() && timing != OfferTiming::default() {
             context.send(connection, Action::OfferTiming(timing));
         }

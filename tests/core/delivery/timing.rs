@@ -15,7 +15,12 @@ const FIVE_MINUTES: Millis = Millis(300_000);
 
 /// Connects a device, and returns the timing of its only offer.
 fn timing_of_offer(harness: &mut Harness) -> Option<OfferTiming> {
-    let effects = harness.apply(Command::Attach { user: harness.user.clone(), attach: harness.hello("phone") }).effects;
+    let attach = Command::AttachWithUse { user: harness.user.clone(), attach: harness.hello("phone"), idle: Millis(0) };
+    timing_after(harness, attach)
+}
+
+fn timing_after(harness: &mut Harness, attach: Command) -> Option<OfferTiming> {
+    let effects = harness.apply(attach).effects;
     assert!(matches!(effects[0].action, Action::Offer(_)), "{effects:?}");
     if let Action::OfferTiming(timing) = effects[1].action { Some(timing) } else { None }
 }
@@ -60,8 +65,13 @@ fn campaign_may_be_urgent_but_has_no_fixed_lifetime() {
 }
 
 #[test]
-fn older_rules_send_no_timing() {
-    let mut harness = Harness::with_version(Version(12), Settings::default());
-    harness.publish(engagement("a"));
-    assert_eq!(timing_of_offer(&mut harness), None);
+fn older_client_gets_no_fixed_lifetime_and_older_rules_no_timing() {
+    let ttl = Some(FIVE_MINUTES);
+    let only_ttl = OfferTiming { ttl_left: ttl, ..OfferTiming::default() };
+    for (version, expected) in [(Version::NEWEST, Some(only_ttl)), (Version(12), None)] {
+        let mut harness = Harness::with_version(version, Settings::default());
+        harness.publish(Engagement { ttl, ..engagement("a") });
+        let attach = Command::Attach { user: harness.user.clone(), attach: harness.hello("phone") };
+        assert_eq!(timing_after(&mut harness, attach), expected);
+    }
 }

@@ -160,7 +160,8 @@ async fn offer_to_a_dead_device_moves_on_for_every_client_version() {
 #[tokio::test]
 async fn offer_reports_its_urgency_and_ttl() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
-    let mut device = Device::connect_idle(common(), &user, "phone").await;
+    let mut device = Hello::new(&user, "phone").idle_ms(0).connect(common()).await;
+    device.expect("caught_up").await;
     api.queue(&user, &json!({"id": "approve", "payload": 1, "priority": 100, "ttl": "2m"})).await;
     let urgent = device.expect("offer").await;
     assert_eq!([&urgent["urgent"], &urgent["ttl_ms"], &urgent["fixed_lifetime"]], [&json!(true), &json!(120_000), &json!(true)]);

@@ -256,7 +256,7 @@ fn offer() -> Value {
         "variant": {"type": "string", "description": "ID of the user's variant. Absent unless the campaign has variants."},
         "urgent": {"type": "boolean", "description": "Present and `true` if the priority is 100, and the engagement's own `window` or `ttl` is at most five minutes."},
         "ttl_ms": {"type": "integer", "minimum": 0, "description": "Time from `at` until the `ttl` ends, when the view must leave the screen. Absent without a `ttl`."},
-        "fixed_lifetime": {"type": "boolean", "description": "Present and `true` if no edit can postpone the end that `expires_in_ms` gives."},
+        "fixed_lifetime": {"type": "boolean", "description": "Present and `true` if no edit can postpone the end that `expires_in_ms` gives. Sent only after a hello with `idle_ms`."},
     });
     message(
         "offer",
