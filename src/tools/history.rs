@@ -113,7 +113,6 @@ const RULES: &[fn(&Facts<'_>) -> Vec<Violation>] = &[
     rules::offer_count::violations,
     rules::campaigns::violations,
     rules::requests::violations,
-    rules::usage::violations,
     rules::replicas::violations,
 ];
 
@@ -126,6 +125,7 @@ const RULES_OF_IDS: &[fn(&Facts<'_>) -> Vec<Violation>] = &[
     rules::triggers::violations,
     rules::variants::violations,
     rules::cap::violations,
+    rules::usage::violations,
 ];
 
 /// Checks a history against all rules.

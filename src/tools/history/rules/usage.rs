@@ -7,16 +7,17 @@
 //!
 //! The history does not show the order in which the ledger got the reports of two devices. A check therefore applies
 //! only if its events are at least [`MARGIN_US`] apart, and no fault can have delayed them. It looks only at direct
-//! publishes to the active device, and at users who take part in no merge.
+//! publishes to the active device, and leaves out the IDs that are merged into another, with their engagements.
 
 mod timeline;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use self::timeline::Timeline;
 pub(super) use self::timeline::reports_use;
 use super::merged::FinalIds;
 use crate::tools::history::Violation;
+use crate::tools::history::connection::Connection;
 use crate::tools::history::facts::{Delivery, Facts};
 use crate::tools::history::record::{Entry, Event, Leave, Publish, Targets};
 
@@ -38,18 +39,30 @@ pub(in crate::tools::history) fn violations(facts: &Facts<'_>) -> Vec<Violation>
         return Vec::new();
     }
     let ids = FinalIds::new(facts.entries);
+    let is_merged = |user: &str| ids.of(user) != user;
+    let merged_names = facts.names.iter().filter(|name| is_merged(name.user));
+    let merged_engagements: HashSet<(&str, &str)> = merged_names.map(|name| (ids.of(name.user), name.id)).collect();
+    // A link follows a merge, so the target has a device that its entries do not show.
+    let merged_links = facts.connections.iter().filter(|connection| is_merged(connection.user) && is_link(facts, connection));
+    let link_targets: HashSet<&str> = merged_links.map(|connection| ids.of(connection.user)).collect();
     let mut users: BTreeMap<&str, Vec<Timeline<'_, '_>>> = BTreeMap::new();
-    for connection in facts.connections.iter().filter(|connection| !ids.is_merged(connection.user)) {
+    for connection in facts.connections.iter().filter(|connection| !is_merged(connection.user) && !link_targets.contains(connection.user)) {
         users.entry(connection.user).or_default().push(Timeline::of(facts, connection));
     }
     let reporting = users.into_values().filter(|timelines| timelines.iter().any(|timeline| timeline.reports_use));
-    reporting.flat_map(|timelines| UserCheck { facts, timelines }.violations()).collect()
+    reporting.flat_map(|timelines| UserCheck { facts, timelines, merged_engagements: &merged_engagements }.violations()).collect()
+}
+
+fn is_link(facts: &Facts<'_>, connection: &Connection<'_>) -> bool {
+    connection.seen.iter().any(|position| matches!(facts.entries[*position].what, Event::Link { .. }))
 }
 
 /// The connections of one user, in the order of their hellos.
 struct UserCheck<'f, 'a> {
     facts: &'f Facts<'a>,
     timelines: Vec<Timeline<'f, 'a>>,
+    /// Each user and engagement ID of which a merge may have brought another copy.
+    merged_engagements: &'f HashSet<(&'a str, &'a str)>,
 }
 
 /// An offer of a direct publish to the active device.
@@ -83,7 +96,8 @@ impl<'f, 'a> UserCheck<'f, 'a> {
         let name = &self.facts.names[delivery.name];
         let is_single_holder = key.device.is_none() && name.targets == Targets::Active;
         let is_direct = self.facts.publishes(name).next().is_some();
-        (is_single_holder && is_direct).then_some(Offer { delivery, holder, position, t: *t, at: *at })
+        let is_merged = self.merged_engagements.contains(&(name.user, name.id));
+        (is_single_holder && is_direct && !is_merged).then_some(Offer { delivery, holder, position, t: *t, at: *at })
     }
 
     /// Checks rules 1 and 2.

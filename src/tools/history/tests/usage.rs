@@ -31,6 +31,7 @@ fn breaks_s1(sample: Sample) -> bool {
 #[test]
 fn offer_must_not_pass_over_the_device_used_last() {
     assert!(breaks_s1(on_phone().offer(LAPTOP, 1)));
+    assert!(breaks_s1(on_phone().merge("anon").offer(LAPTOP, 1)), "the target of a merge is checked");
     assert!(!breaks_s1(on_phone().offer(PHONE, 1)));
     assert!(!breaks_s1(use_laptop(on_phone()).offer(LAPTOP, 1)));
     assert!(!breaks_s1(on_phone().then(Event::Fault { node: "n3".to_owned(), kind: Fault::Cut }).offer(LAPTOP, 1)));
