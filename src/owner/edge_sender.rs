@@ -88,6 +88,8 @@ fn for_version(item: Item, version: Version) -> Option<Item> {
     match item {
         Item::NewToken(token) if !version.forwards_whole_token() => Some(Item::Renew { expires_at_ms: token.expires_at_ms }),
         Item::Visible(_) if !version.edge_accepts_visibility() => None,
+        Item::Visible(visibility) => Some(Item::Visible(visibility.for_version(version))),
+        Item::Used if version < Version::USE_REPORTS => None,
         Item::Probe if !version.edge_probes_holders() => None,
         // An older edge has no links, but lets a user's device have a reserved name.
         Item::FollowMerge(_) if version < Version::REQUESTS => Some(Item::Refused { why: AttachRefused::Merged, acks: Vec::new() }),
@@ -103,12 +105,12 @@ fn for_version(item: Item, version: Version) -> Option<Item> {
         | Item::Notice { .. }
         | Item::Renew { .. }
         | Item::NewToken(_)
-        | Item::Visible(_)
         | Item::EarlyWelcome { .. }
         | Item::Probe
         | Item::Requested { .. }
         | Item::FollowMerge(_)
-        | Item::RevokeLink(_) => Some(item),
+        | Item::RevokeLink(_)
+        | Item::Used => Some(item),
     }
 }
 
@@ -117,6 +119,8 @@ fn for_version(item: Item, version: Version) -> Option<Item> {
 fn action_for_version(action: Action, version: Version) -> Option<Action> {
     match action {
         Action::Grant { .. } if !version.defers_deliveries() => None,
+        Action::ReportUse if version < Version::USE_REPORTS => None,
+        Action::OfferTiming(_) if !version.sends_offer_timing() => None,
         Action::Offer(mut offer) if !offer.fits_19_fields() && version < Version::OFFER_ROUNDS => {
             (offer.is_capped, offer.round) = (false, None);
             action_for_version(Action::Offer(offer), version)
@@ -135,13 +139,17 @@ fn action_for_version(action: Action, version: Version) -> Option<Action> {
         | Action::Close(_)
         | Action::Update { .. }
         | Action::Grant { .. }
-        | Action::PersonalUpdate { .. } => Some(action),
+        | Action::PersonalUpdate { .. }
+        | Action::OfferTiming(_)
+        | Action::ReportUse => Some(action),
     }
 }
 
 /// Estimates the encoded size of an item.
 fn estimated_size(item: &Item) -> usize {
     let content_bytes = match item {
+        // It must not begin a new message, because the edge reads it together with its offer.
+        Item::Do(Action::OfferTiming(_)) => return 0,
         Item::Welcome { acks, .. } | Item::Refused { acks, .. } => acks.len() * ITEM_BYTES,
         Item::Do(Action::Offer(offer)) => {
             offer.payload.0.len()
@@ -160,7 +168,8 @@ fn estimated_size(item: &Item) -> usize {
 mod tests {
     use super::*;
     use crate::edge::testing::fakes::offer;
-    use crate::ledger::model::effect::{PersonalValues, Round};
+    use crate::ledger::model::command::Visibility;
+    use crate::ledger::model::effect::{OfferTiming, PersonalValues, Round};
     use crate::ledger::model::engagement::{Payload, Scope};
     use crate::ledger::model::ids::VariantId;
 
@@ -169,6 +178,14 @@ mod tests {
         let Action::Offer(mut marked) = offer("a", Scope::User, 1) else { unreachable!() };
         (marked.is_capped, marked.round) = (true, Some(Round { campaign_number: 1, number: 0, repeats_after: None }));
         assert_eq!(action_for_version(Action::Offer(marked), Version::NINTH), Some(offer("a", Scope::User, 1)));
+    }
+
+    #[test]
+    fn edge_of_rules_12_gets_no_use_or_timing() {
+        for item in [Item::Used, Item::Do(Action::ReportUse), Item::Do(Action::OfferTiming(OfferTiming::default()))] {
+            assert_eq!(for_version(item, Version::TWELFTH), None);
+        }
+        assert_eq!(for_version(Item::Visible(Visibility::Released), Version::TWELFTH), Some(Item::Visible(Visibility::Hidden)));
     }
 
     #[test]

@@ -3,7 +3,8 @@
 use super::candidates::Candidate;
 use super::{Context, Delivery, Ending, OutcomeSubject, User};
 use crate::ledger::hooks;
-use crate::ledger::model::{Action, DeviceId, State};
+use crate::ledger::model::effect::OfferTiming;
+use crate::ledger::model::{Action, ConnectionId, DeviceId, State};
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 
 impl User {
@@ -52,18 +53,25 @@ impl User {
 
     fn offer(&mut self, context: &mut Context<'_>, index: usize, candidate: &Candidate) {
         let is_first = self.buffer.get(index).state == State::Queued;
+        self.track_holder(context, index, &candidate.device);
         self.buffer.get_mut(index).offer_to(&candidate.device);
         let delivery = self.buffer.get(index);
         if is_first || !context.settings.omits_repeated_offers {
             context.report(OutcomeKind::Offered, OutcomeSubject::delivery(delivery, Some(&candidate.device)));
         }
-        context.send(candidate.connection, self.offer_action(context, delivery, &candidate.device, delivery.offers));
+        self.send_offer(context, candidate.connection, delivery, &candidate.device, delivery.offers);
     }
 
-    /// Builds the message for the offer with this number.
-    pub fn offer_action(&self, context: &Context<'_>, delivery: &Delivery, device: &DeviceId, number: u32) -> Action {
+    /// Sends the offer with this number.
+    pub fn send_offer(&self, context: &mut Context<'_>, connection: ConnectionId, delivery: &Delivery, device: &DeviceId, number: u32) {
         let mut offer = Box::new(delivery.for_device(device).offer_message(number, context));
         hooks::personalize_offer(self, context, delivery, &mut offer);
-        Action::Offer(offer)
+        context.send(connection, Action::Offer(offer));
+        let mut timing = delivery.offer_timing(context);
+        // This flag would be on nearly every offer, and clients that do not report use have no rule that needs it.
+        timing.has_fixed_lifetime &= self.devices.get(device).is_some_and(|device| device.usage.is_reported);
+        if context.settings.version.sends_offer_timing() && timing != OfferTiming::default() {
+            context.send(connection, Action::OfferTiming(timing));
+        }
     }
 }
