@@ -3,7 +3,6 @@
 //! The statuses `duplicate` and `updated` hide such cases, because a retry gets them too. Most warnings follow from the
 //! ledger's reply. Only a revision can need a read.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use crate::http::state::Api;
@@ -13,6 +12,7 @@ use crate::ledger::model::ids::UserId;
 use crate::ledger::model::reply::{PublishReply, State};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::view::DeliveryView;
+use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::protocol::duration;
 use crate::util::clock;
 
@@ -77,18 +77,26 @@ async fn ignored_revision(api: &Api, user: &UserId, engagement: &Engagement, sta
     if engagement.revision == 0 || is_open {
         return None;
     }
-    // A record has no content to compare if the delivery had a revision. Revision 1 cannot be newer than such a record.
-    if engagement.revision == 1 && bounded(conflicts_with_record(api, user, engagement)).await != Ok(true) {
+    let is_retry = match bounded(has_settled_content(api, user, engagement)).await {
+        Ok(Some(is_same)) => is_same,
+        // Revision 1 is usually the first publish.
+        Ok(None) | Err(ReadError) => engagement.revision == 1,
+    };
+    if is_retry {
         return None;
     }
     Some(format!("`revision` {} changed nothing, because the delivery has already settled; hint: {REVISE_HINT}", engagement.revision))
 }
 
-/// Returns whether the settled delivery had no revision, and other content.
-async fn conflicts_with_record(api: &Api, user: &UserId, engagement: &Engagement) -> Result<bool, ReadError> {
-    let unrevised = Arc::new(Engagement { revision: 0, ..engagement.clone() });
-    let reply = api.read.try_publish(&api.now_known_as(user).await?, &unrevised).await?;
-    Ok(matches!(reply, PublishReply::Different { .. }))
+/// Returns whether the delivery settled with the engagement's content, or `None` if that is unknown.
+async fn has_settled_content(api: &Api, user: &UserId, engagement: &Engagement) -> Result<Option<bool>, ReadError> {
+    let user = api.now_known_as(user).await?;
+    let shard = api.read.shard_of(&user);
+    let query = TargetingQuery::HasSettledContent { user, id: engagement.id.clone(), fingerprint: engagement.fingerprint };
+    match api.read.targeting(shard, &query).await? {
+        TargetingReply::HasSettledContent(is_same) => Ok(is_same),
+        _ => Ok(None),
+    }
 }
 
 /// Warns about an applied revision that some devices do not get. Only scope `device` can be updated in a settled state.

@@ -802,6 +802,14 @@ impl Version {
     pub(crate) fn sends_offer_timing(self) -> bool {
         self >= Version::THIRTEENTH
     }
+
+    /// The first version that decodes the query for a settled delivery's content.
+    pub(crate) const SETTLED_CONTENT_QUERY: Version = Version::THIRTEENTH;
+
+    /// The record of a direct publish with a revision keeps a part of its fingerprint.
+    pub(crate) fn records_revised_content(self) -> bool {
+        self >= Version::THIRTEENTH
+    }
 }
 
 impl Default for Version {

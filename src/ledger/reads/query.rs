@@ -85,6 +85,12 @@ pub enum TargetingQuery {
     },
     Extras(UserId),
     Contacts(Vec<UserId>),
+    /// Whether an engagement settled with the content of this fingerprint.
+    HasSettledContent {
+        user: UserId,
+        id: EngagementId,
+        fingerprint: u64,
+    },
 }
 
 /// The result of a [`TargetingQuery`].
@@ -147,6 +153,8 @@ pub enum TargetingReply {
         blocks_visitors: bool,
         imported: BTreeMap<u64, i64>,
     },
+    /// `None` if there is no record, or if a delivery with revisions settled before rule version 13.
+    HasSettledContent(Option<bool>),
 }
 
 impl TargetingQuery {
@@ -179,6 +187,7 @@ impl TargetingQuery {
             | TargetingQuery::History(_)
             | TargetingQuery::TriggersWithProperties { .. }
             | TargetingQuery::Contacts(_)
+            | TargetingQuery::HasSettledContent { .. }
             | TargetingQuery::Sample(_) => None,
         }
     }
@@ -204,6 +213,7 @@ impl TargetingQuery {
             TargetingQuery::Link(_) | TargetingQuery::Lookup(_) => Version::LOOKUPS,
             TargetingQuery::TriggersWithProperties { .. } | TargetingQuery::Extras(_) => Version::EVENT_VALUES,
             TargetingQuery::Contacts(_) => Version::RESULT_QUERIES,
+            TargetingQuery::HasSettledContent { .. } => Version::SETTLED_CONTENT_QUERY,
             TargetingQuery::Expiry => Version::DELETIONS,
             TargetingQuery::MergeTargets(_) | TargetingQuery::FormerKeys { .. } | TargetingQuery::ExpiredBefore => Version::EXACT_DELETIONS,
             TargetingQuery::Triggers { .. } | TargetingQuery::Attributes(_) | TargetingQuery::Explain(_) | TargetingQuery::Audit { .. } => {
@@ -232,6 +242,9 @@ impl Ledger {
                 TargetingReply::Extras(self.known(user).map(|user| UserExtras::of(&user, &self.campaigns)).unwrap_or_default())
             }
             TargetingQuery::Contacts(ids) => TargetingReply::Contacts(self.population(at).contacts(ids)),
+            TargetingQuery::HasSettledContent { user, id, fingerprint } => {
+                TargetingReply::HasSettledContent(self.known(user).and_then(|user| user.has_settled_content(id, *fingerprint)))
+            }
             TargetingQuery::Attributes(user) => {
                 let attributes = self.known(user).and_then(|user| Some(user.targeting()?.attributes.clone()));
                 TargetingReply::Attributes(attributes.unwrap_or_default())

@@ -3,9 +3,9 @@
 //! A delivery's *key* is its engagement ID and the ID of its window. A publish is a duplicate while the user has an
 //! open delivery of that ID, or a record of one that still blocks it. Otherwise the publish gets a new key.
 
-use super::state::settled::REVISED;
+use super::state::settled::is_revised;
 use super::{Context, Delivery, Settled, Spread, User};
-use crate::ledger::model::{Content, Engagement, LedgerTime, Scope, Settings, State, Window, WindowId};
+use crate::ledger::model::{Content, Engagement, EngagementId, LedgerTime, Scope, Settings, State, Window, WindowId};
 
 /// The existing delivery that makes a publish a duplicate.
 pub(crate) struct Duplicate {
@@ -44,7 +44,8 @@ impl User {
         let in_scope = self.settled.of(&engagement.id).filter(|record| record.scope == Scope::User || engagement.scope == Scope::User);
         let blocking = in_scope.filter(|record| record.times.is_blocking(context.at, context.settings.window_carry));
         let Settled { window, times, state, step, fingerprint, .. } = blocking.last()?;
-        let fingerprint = (times.is_in_open_window(context.at) && fingerprint != REVISED).then_some(fingerprint);
+        let is_compared = times.is_in_open_window(context.at) && !is_revised(fingerprint, context.settings.version);
+        let fingerprint = is_compared.then_some(fingerprint);
         Some(Duplicate { window, closes_at: times.closes_at, state, step: u32::from(step), fingerprint, open: None })
     }
 
@@ -65,6 +66,14 @@ impl User {
         let first = settled.min_by_key(|record| record.times.settled_at).map(|record| (record.state, u32::from(record.step)));
         let own = || (spread.ended.map_or(State::Queued, |(state, _)| state), 0);
         first.or_else(|| live.max()).unwrap_or_else(own)
+    }
+
+    /// Returns whether the engagement settled with the content of this fingerprint, or `None` if that is unknown.
+    pub fn has_settled_content(&self, id: &EngagementId, fingerprint: u64) -> Option<bool> {
+        match self.spreads.iter().find(|spread| spread.is_of(id)) {
+            Some(spread) => Some(spread.content.fingerprint() == fingerprint),
+            None => self.settled.of(id).max_by_key(|record| record.sequence)?.has_content(fingerprint),
+        }
     }
 
     /// Returns whether a publish must wait, because a merge in progress may bring the same engagement.

@@ -8,9 +8,12 @@ use engage::ledger::campaign::{Audience, CampaignSpec, Change};
 use engage::ledger::model::command::Attach;
 use engage::ledger::model::engagement::{Engagement, Payload, Scope, Targets};
 use engage::ledger::model::ids::GroupName;
+use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::PublishReply;
 use engage::ledger::model::time::{LedgerTime, Millis};
+use engage::ledger::model::version::Version;
 use engage::ledger::model::view::Waits;
+use engage::ledger::targeting::query::{TargetingQuery, TargetingReply};
 
 /// Returns a survey that must be shown at least a week after the previous one.
 fn survey(id: &str) -> Engagement {
@@ -315,6 +318,23 @@ fn delivery_waiting_for_its_group_is_not_unseen() {
     assert!(!harness.outcomes().contains(&"unseen turn".to_owned()), "{:?}", harness.outcomes());
     harness.advance(1);
     assert!(harness.outcomes().contains(&"unseen turn".to_owned()), "{:?}", harness.outcomes());
+}
+
+#[test]
+fn record_identifies_the_last_revision_from_version_13() {
+    for (version, is_recorded) in [(Version(12), false), (Version(13), true)] {
+        let mut harness = Harness::with_version(version, Settings::default());
+        harness.attach("phone");
+        harness.publish(Engagement { revision: 2, fingerprint: 20, ..engagement("toast") });
+        harness.ack("phone", "toast", 0);
+        for (fingerprint, is_same) in [(20, true), (30, false)] {
+            let query = TargetingQuery::HasSettledContent { user: harness.user.clone(), id: engagement("toast").id, fingerprint };
+            let reply = harness.ledger.query_targeting(&query, LedgerTime(harness.now));
+            assert_eq!(reply, TargetingReply::HasSettledContent(is_recorded.then_some(is_same)));
+        }
+        let unrevised = Engagement { fingerprint: 10, ..engagement("toast") };
+        assert!(matches!(harness.publish(unrevised), PublishReply::Duplicate { .. }), "an older revision is no conflict");
+    }
 }
 
 #[test]

@@ -69,7 +69,11 @@ fn assert_no_warning(response: &Value, status: &str) {
 
 #[tokio::test]
 async fn revision_of_a_settled_delivery_warns() {
-    for (first, next_revision) in [(json!({"payload": "10 %"}), 1), (json!({"payload": "10 %", "revision": 1}), 2)] {
+    for (first, next_revision) in [
+        (json!({"payload": "10 %"}), 1),
+        (json!({"payload": "10 %", "revision": 1}), 2),
+        (json!({"payload": "10 %", "revision": 1_700_000_000}), 1_700_000_001),
+    ] {
         let ann = Recipient::new();
         assert_no_warning(&ann.publish(first.clone()).await, "queued");
         assert_no_warning(&ann.publish(first.clone()).await, "duplicate");
@@ -78,6 +82,17 @@ async fn revision_of_a_settled_delivery_warns() {
         let revised = ann.publish(json!({"payload": "60 %", "revision": next_revision})).await;
         assert_warns(&revised, "duplicate", "has already settled");
     }
+}
+
+#[tokio::test]
+async fn retry_of_the_last_revision_does_not_warn_after_it_has_settled() {
+    let ann = Recipient::new();
+    let (original, revised) = (json!({"payload": "10 %"}), json!({"payload": "60 %", "revision": 2}));
+    assert_no_warning(&ann.publish(original.clone()).await, "queued");
+    assert_no_warning(&ann.publish(revised.clone()).await, "updated");
+    ann.show().await;
+    assert_no_warning(&ann.publish(revised).await, "duplicate");
+    assert_no_warning(&ann.publish(original).await, "duplicate");
 }
 
 #[tokio::test]

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::request::{Origin, Request};
-use super::settled::{CampaignDelivery, REVISED, Times};
+use super::settled::{CampaignDelivery, REVISED, Times, tag_as_revised};
 use crate::ledger::campaign::experiment::Arm;
 use crate::ledger::model::effect::{Offer, OfferTiming, Resume};
 use crate::ledger::model::engagement::{SettleOn, Targets};
@@ -517,7 +517,6 @@ impl Delivery {
     pub fn to_settled(&self, ending: &Ending, context: &Context<'_>) -> Settled {
         let is_seen = self.is_seen() || ending.state == State::Completed || ending.state == State::Dismissed;
         let tracks_deliveries = context.settings.version.tracks_campaign_deliveries();
-        let has_revisions = tracks_deliveries && self.content.revision() > 0;
         let is_missed = ending.reason == Some(Reason::WindowClosed) && !is_seen;
         let counts = if context.settings.version.carries_unseen_deliveries() { !is_missed } else { is_seen };
         let may_be_carried = !self.content.has_own_window() && counts;
@@ -551,7 +550,7 @@ impl Delivery {
             window: self.window,
             device: self.device().or(ending.by.as_ref().map(|by| &by.device)).cloned(),
             sequence: self.sequence,
-            fingerprint: if has_revisions { REVISED } else { self.content.fingerprint() },
+            fingerprint: self.fingerprint_to_record(context.settings.version),
             times: Times { settled_at: context.at, closes_at, may_be_carried },
             scope: self.content.scope(),
             state: ending.state,
@@ -562,6 +561,16 @@ impl Delivery {
             campaign_delivery,
             data: (needs_data && context.settings.version.keeps_offline_answers()).then(|| self.settled_data()),
             arm: self.arm,
+        }
+    }
+
+    fn fingerprint_to_record(&self, version: Version) -> u64 {
+        if self.content.revision() == 0 || !version.tracks_campaign_deliveries() {
+            self.content.fingerprint()
+        } else if version.records_revised_content() && !self.is_of_campaign() {
+            tag_as_revised(self.content.fingerprint())
+        } else {
+            REVISED
         }
     }
 }

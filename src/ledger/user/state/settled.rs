@@ -4,13 +4,27 @@
 use serde::{Deserialize, Serialize};
 
 use crate::ledger::campaign::experiment::Arm;
-use crate::ledger::model::{DeviceId, EngagementId, Key, LedgerTime, Millis, Scope, State, WindowId, impl_extensible};
+use crate::ledger::model::{DeviceId, EngagementId, Key, LedgerTime, Millis, Scope, State, Version, WindowId, impl_extensible};
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::Context;
 use crate::ledger::user::answers::SettledData;
 
 /// The fingerprint of an engagement that had revisions. A publish of any revision counts as a duplicate.
 pub(crate) const REVISED: u64 = 0;
+/// From rule version 13, a direct publish replaces [`REVISED`] with this upper half and the lower half of its own
+/// fingerprint. That is enough to tell a retry of the last revision from a revision that came too late.
+const REVISED_TAG: u64 = 0x5245_5649 << 32;
+const LOWER_HALF: u64 = 0xffff_ffff;
+
+/// Returns the fingerprint to record for a direct publish that had revisions.
+pub(crate) fn tag_as_revised(fingerprint: u64) -> u64 {
+    REVISED_TAG | (fingerprint & LOWER_HALF)
+}
+
+/// Returns whether a record's fingerprint is that of an engagement that had revisions.
+pub(crate) fn is_revised(fingerprint: u64, version: Version) -> bool {
+    fingerprint == REVISED || version.records_revised_content() && fingerprint == tag_as_revised(fingerprint)
+}
 
 /// The record of a settled delivery.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -117,6 +131,11 @@ impl Settled {
     pub fn is_key(&self, key: &Key, device: &DeviceId) -> bool {
         let is_device = self.scope == Scope::User || self.device.as_ref() == Some(device);
         self.window == key.window && self.id == key.id && is_device
+    }
+
+    /// Returns whether the delivery ended with the content of this fingerprint, or `None` if that was not recorded.
+    pub fn has_content(&self, fingerprint: u64) -> Option<bool> {
+        (self.fingerprint != REVISED).then(|| self.fingerprint == fingerprint || self.fingerprint == tag_as_revised(fingerprint))
     }
 
     pub fn standing(&self) -> Standing {
