@@ -1,5 +1,5 @@
 /**
- * What the built-in views know about the client beyond its public interface. Everything is optional, because an app's
+ * The client's internal interface for the built-in views and the hooks. Every member is optional, because an app's
  * tests may pass the views a client of their own.
  */
 import type { Delivery, Engage, Notice } from "../types.ts";

@@ -52,7 +52,7 @@ export function createPage(environment: Found, initial: boolean | "page", events
 
   const isVisible = (): boolean => (visible === "page" ? !!lifeCycle?.isVisible() : visible);
 
-  /** `record` returns whether the device must be told now. */
+  /** `record` returns whether the use must be reported now. */
   const noteUse = (record: () => boolean): void => {
     if (!isStopped && isVisible() && record()) events.onReport({ isBeat: true, isUse: true });
   };

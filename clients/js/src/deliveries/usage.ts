@@ -26,7 +26,7 @@ export interface Usage {
   preferWindow(): void;
   /** The user has made the page visible, or has focused it. */
   arrive(): void;
-  /** The user has acted in the page. Returns whether the device must be told now. */
+  /** The user has acted in the page. Returns whether the use must be reported now. */
   act(): boolean;
   /** Like `act`, for an ack. The app may send that from another window, so it counts only for the device. */
   ack(): boolean;

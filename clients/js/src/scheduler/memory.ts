@@ -1,5 +1,5 @@
 /**
- * What the scheduler remembers between calls: since when a fact has been true, and what it has already done.
+ * The scheduler's state between calls: the times at which facts became true, and the actions that it has already planned.
  */
 import type { Facts, ViewFacts, ViewId } from "./facts.ts";
 import { belongs, isAwaited, isReady } from "./readiness.ts";

@@ -1,5 +1,5 @@
 /**
- * The scheduler's output: what to do now, and when to ask again.
+ * The scheduler's output: the actions to apply now, and the time of the next call.
  */
 import type { ViewId } from "./facts.ts";
 import type { Memory } from "./memory.ts";

@@ -14,7 +14,7 @@ export const isReady = (view: ViewFacts, facts: Facts): boolean => view.isAllowe
 
 export const isRequested = (view: ViewFacts): boolean => view.requestRank !== undefined;
 
-/** Whether somebody is waiting for the view: the user who requested it, or the colleague who sent it as a test. */
+/** Whether the user has requested the view, or a colleague has sent it as a test and is waiting for it. */
 export const isAwaited = (view: ViewFacts): boolean => isRequested(view) || view.isTest;
 
 /** Whether the view may still be due. The user may have finished it on another device, or it may have expired. */
