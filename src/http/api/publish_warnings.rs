@@ -26,7 +26,7 @@ const ENOUGH_PERCENT: u64 = 10;
 const WITHDRAWN: &str = "`id` belongs to a withdrawn delivery, so this publish is not delivered; \
                          hint: use a new ID, or POST …/reset first";
 const MOVE_HINT: &str = "to move the delivery, POST …/reset and publish it again";
-const REVISE_HINT: &str = "use a new ID, or publish with {\"settle_on\":\"completed\"} to keep a delivery open for revisions";
+const REVISE_HINT: &str = "use a new ID, and set {\"settle_on\":\"completed\"} in its first publish to keep it open for revisions";
 
 /// Returns the warnings for a publish that got `reply`.
 pub(super) async fn for_reply(api: &Api, user: &UserId, engagement: &Engagement, reply: &PublishReply) -> Vec<String> {
@@ -59,7 +59,8 @@ fn short_schedule(engagement: &Engagement, now: LedgerTime, closes_at: LedgerTim
         return None;
     }
     Some(format!(
-        "`not_before` leaves only {} to deliver the engagement; hint: the `{field}` starts at the publish, so set a longer one",
+        "`not_before` leaves only {} to deliver the engagement; hint: the `{field}` starts at the publish, \
+         so POST …/reset and publish again with a longer one",
         duration::format(rounded(time_left))
     ))
 }
