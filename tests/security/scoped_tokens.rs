@@ -29,6 +29,7 @@ pub const MESSAGE_RESULTS: &[(&str, &str, &str)] = &[
     ("track", "error forbidden", "tracked"),
     ("token", "error forbidden", "error forbidden"),
     ("visible", NO_RESPONSE, NO_RESPONSE),
+    ("used", NO_RESPONSE, NO_RESPONSE),
     ("ping", "pong", "pong"),
 ];
 

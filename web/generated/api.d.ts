@@ -1520,7 +1520,7 @@ export interface components {
             data: string;
         };
         ClientFrame: components["schemas"]["ClientMessage"] | components["schemas"]["ClientMessage"][];
-        ClientMessage: components["schemas"]["Hello"] | components["schemas"]["Ack"] | components["schemas"]["Dismiss"] | components["schemas"]["Defer"] | components["schemas"]["Track"] | components["schemas"]["Request"] | components["schemas"]["Visible"] | components["schemas"]["Seen"] | components["schemas"]["Token"] | components["schemas"]["Ping"];
+        ClientMessage: components["schemas"]["Hello"] | components["schemas"]["Ack"] | components["schemas"]["Dismiss"] | components["schemas"]["Defer"] | components["schemas"]["Track"] | components["schemas"]["Request"] | components["schemas"]["Visible"] | components["schemas"]["Used"] | components["schemas"]["Seen"] | components["schemas"]["Token"] | components["schemas"]["Ping"];
         ClusterAnswer: {
             advice?: string[];
             cluster_id: string;
@@ -1795,6 +1795,7 @@ export interface components {
             defer?: boolean | null;
             device: string;
             dismissals?: components["schemas"]["HelloDismissal"][] | null;
+            idle_ms?: number | null;
             max_in_flight?: number | null;
             open?: components["schemas"]["Key"][] | null;
             token?: string | null;
@@ -1975,6 +1976,7 @@ export interface components {
             data: unknown;
             ends_in_ms?: number;
             expires_in_ms: number;
+            fixed_lifetime?: boolean;
             id: string;
             offer: number;
             payload: unknown;
@@ -1989,7 +1991,9 @@ export interface components {
             step: number;
             steps: number;
             test?: boolean;
+            ttl_ms?: number;
             type: "offer";
+            urgent?: boolean;
             variant?: string;
             window: string;
         };
@@ -2048,7 +2052,7 @@ export interface components {
         };
         Post: {
             device: string;
-            messages: (components["schemas"]["Ack"] | components["schemas"]["Dismiss"] | components["schemas"]["Defer"] | components["schemas"]["Track"] | components["schemas"]["Request"] | components["schemas"]["Visible"] | components["schemas"]["Seen"] | components["schemas"]["Token"] | components["schemas"]["Ping"])[];
+            messages: (components["schemas"]["Ack"] | components["schemas"]["Dismiss"] | components["schemas"]["Defer"] | components["schemas"]["Track"] | components["schemas"]["Request"] | components["schemas"]["Visible"] | components["schemas"]["Used"] | components["schemas"]["Seen"] | components["schemas"]["Token"] | components["schemas"]["Ping"])[];
             token?: string | null;
         };
         PreviewRequest: {
@@ -2177,6 +2181,9 @@ export interface components {
             replicas: components["schemas"]["ReplicaAnswer"][];
             warnings?: string[];
         };
+        ReportUse: {
+            type: "report_use";
+        };
         Request: {
             id: string;
             ref?: number | null;
@@ -2243,7 +2250,7 @@ export interface components {
             type: "seen";
         };
         ServerFrame: components["schemas"]["ServerMessage"] | components["schemas"]["ServerMessage"][];
-        ServerMessage: components["schemas"]["Welcome"] | components["schemas"]["Offer"] | components["schemas"]["CaughtUp"] | components["schemas"]["Confirm"] | components["schemas"]["Progress"] | components["schemas"]["Update"] | components["schemas"]["Withdraw"] | components["schemas"]["Grant"] | components["schemas"]["Notice"] | components["schemas"]["WindowOpened"] | components["schemas"]["Tracked"] | components["schemas"]["Requested"] | components["schemas"]["Error"] | components["schemas"]["Pong"] | components["schemas"]["Bye"];
+        ServerMessage: components["schemas"]["Welcome"] | components["schemas"]["Offer"] | components["schemas"]["CaughtUp"] | components["schemas"]["Confirm"] | components["schemas"]["Progress"] | components["schemas"]["Update"] | components["schemas"]["Withdraw"] | components["schemas"]["Grant"] | components["schemas"]["ReportUse"] | components["schemas"]["Notice"] | components["schemas"]["WindowOpened"] | components["schemas"]["Tracked"] | components["schemas"]["Requested"] | components["schemas"]["Error"] | components["schemas"]["Pong"] | components["schemas"]["Bye"];
         Settings: {
             cap?: components["schemas"]["Cap"] | null;
             keep_responses?: string | null;
@@ -2417,6 +2424,9 @@ export interface components {
             type: "update";
             window: string;
         };
+        Used: {
+            type: "used";
+        };
         UserAnswer: {
             buffered: components["schemas"]["Buffered"];
             devices: components["schemas"]["DeviceAnswer"][];
@@ -2488,6 +2498,7 @@ export interface components {
         };
         Verdict: "better" | "worse" | "undecided";
         Visible: {
+            release?: boolean | null;
             type: "visible";
             visible: boolean;
         };
