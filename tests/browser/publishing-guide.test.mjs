@@ -1,4 +1,4 @@
-// Runs every example of docs/guides/publishing.md against a real node.
+// Runs every example of docs/guides/publishing.md, and the two programs that it links to, against a real node.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -6,9 +6,10 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer, request as forward } from "node:http";
 import { createServer as createTcpServer } from "node:net";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { json } from "node:stream/consumers";
 import { after, before, describe, test } from "node:test";
+import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { startNode } from "./lib/node.mjs";
 import { clear, home } from "./lib/process.mjs";
@@ -21,8 +22,32 @@ const [SETUP, ...BLOCKS] = [...GUIDE.matchAll(/^```(\w*)\n(.*?)^```/gms)].map(([
 }));
 const INTERPRETERS = {
   sh: ["bash", "-euc"],
-  python: ["python3", "-c"],
+  python: ["python3", "-B", "-c"],
   js: [process.execPath, "--input-type=module", "-e"],
+};
+
+const REPORT = JSON.stringify({ id: "report-4", payload: { kind: "toast", title: "A report was shared" } });
+const EXPORT = JSON.stringify({ id: "export-18", payload: { kind: "toast", title: "Your export is ready" } });
+const PYTHON_MODULE = fileURLToPath(new URL("../../docs/examples/publish.py", import.meta.url));
+const NODE_MODULE = new URL("../../docs/examples/publish.mjs", import.meta.url);
+
+/** The code that imports each program and calls its functions. The arguments are JSON. */
+const CALLS = {
+  python: {
+    load: `import sys
+sys.path.insert(0, ${JSON.stringify(dirname(PYTHON_MODULE))})
+from publish import publish, publish_many`,
+    single: (user) => `print(publish(${user}, ${EXPORT})["status"])`,
+    bulk: (users) => `for item in publish_many(${users}, ${REPORT}):
+    print("failed:", item["user"], item["code"], item["detail"])`,
+  },
+  js: {
+    load: `import { publish, publishMany } from ${JSON.stringify(NODE_MODULE)};`,
+    single: (user) => `console.log((await publish(${user}, ${EXPORT})).status);`,
+    bulk: (users) => `for (const item of await publishMany(${users}, ${REPORT})) {
+  console.log("failed:", item.user, item.code, item.detail);
+}`,
+  },
 };
 
 /** Runs a code block and returns its output. */
@@ -118,30 +143,42 @@ test("curl examples print the documented responses, with the generated key", asy
 });
 
 for (const language of ["python", "js"]) {
-  describe(`${language} example`, () => {
-    const examples = BLOCKS.filter((block) => block.language === language);
+  test(`${language} example in the guide publishes once, and fails on a redirect`, async (context) => {
+    const node = await startNode();
+    context.after(() => node.remove());
+    const user = "acme/zoë #1?";
+    const [example, ...others] = BLOCKS.filter((block) => block.language === language);
+    assert.deepEqual(others, [], "the guide has one example per language");
+    const code = example.code.replace('"ann"', JSON.stringify(user));
+    const publish = (url) => run({ language, code }, { variables: { ENGAGE_URL: url, ENGAGE_API_KEY: PUBLISH_KEY } });
+
+    const proxy = await startRedirectingProxy(context, node, 301);
+    await assert.rejects(publish(proxy.url), { stderr: /(failed with|HTTP Error) 301/ });
+    assert.equal(await publish(node.url), "queued");
+    assert.equal(await publish(node.url), "duplicate");
+    assert.equal((await node.api.deliveries(user)).length, 1);
+  });
+
+  describe(`${language} program`, () => {
+    const { load, single, bulk } = CALLS[language];
     let node;
 
-    function runWithNodes(code, urls, key = PUBLISH_KEY) {
+    function runWithNodes(calls, urls, key = PUBLISH_KEY) {
       const nodes = urls.length > 1 ? { ENGAGE_URLS: urls.join(",") } : { ENGAGE_URL: urls[0] };
-      return run({ language, code }, { variables: { ...nodes, ENGAGE_API_KEY: key } });
+      return run({ language, code: [load, ...calls].join("\n") }, { variables: { ...nodes, ENGAGE_API_KEY: key } });
     }
 
     function publish({ url, user = "ann", key }) {
-      return runWithNodes(examples[0].code.replace('"ann"', JSON.stringify(user)), [url], key);
+      return runWithNodes([single(JSON.stringify(user))], [url], key);
     }
 
-    /** Runs both blocks: a single publish to `user`, and then a bulk publish to `users`. */
+    /** Runs a single publish to `user`, and then a bulk publish to `users`. */
     function publishMany({ urls, user, users }) {
-      assert.equal(examples.length, 2, "the guide has a single publish and a bulk publish");
-      const single = examples[0].code.replace('"ann"', JSON.stringify(user));
-      return runWithNodes(single + examples[1].code.replace('["ann", "bob"]', JSON.stringify(users)), urls);
+      return runWithNodes([single(JSON.stringify(user)), bulk(JSON.stringify(users))], urls);
     }
 
-    /** Runs the bulk publish without the first block's last paragraph, which is its single publish. */
     function publishOnlyMany(urls, users) {
-      const functions = examples[0].code.slice(0, examples[0].code.lastIndexOf("\n\n") + 1);
-      return runWithNodes(functions + examples[1].code.replace('["ann", "bob"]', JSON.stringify(users)), urls);
+      return runWithNodes([bulk(JSON.stringify(users))], urls);
     }
 
     before(async () => {
@@ -199,7 +236,7 @@ for (const language of ["python", "js"]) {
     test("accepts a list of URLs with spaces and trailing slashes", async (context) => {
       const proxy = await startProxy(context, node, [503]);
       const variables = { ENGAGE_URLS: `${proxy.url}/ ${node.url}/, `, ENGAGE_API_KEY: PUBLISH_KEY };
-      const code = examples[0].code.replace('"ann"', '"lena"');
+      const code = `${load}\n${single('"lena"')}`;
       assert.equal(await run({ language, code }, { variables }), "duplicate");
       assert.equal(proxy.requestCount, 1);
     });
