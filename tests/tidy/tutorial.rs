@@ -34,7 +34,7 @@ fn cluster_output_matches_the_page() {
 
 #[test]
 fn targeting_guide_output_matches_the_page() {
-    run_page("docs/guides/targeting.md");
+    run_page("docs/guides/targeting-cli.md");
 }
 
 #[test]
