@@ -1,4 +1,5 @@
 // Runs every example of docs/guides/publishing.md, and the two programs that it links to, against a real node.
+// It also runs the merge request of docs/guides/targeting.md.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -16,6 +17,7 @@ import { clear, home } from "./lib/process.mjs";
 import { PUBLISH_KEY, READ_KEY } from "./lib/tokens.mjs";
 
 const GUIDE = readFileSync(new URL("../../docs/guides/publishing.md", import.meta.url), "utf8");
+const TARGETING_GUIDE = readFileSync(new URL("../../docs/guides/targeting.md", import.meta.url), "utf8");
 const [SETUP, ...BLOCKS] = [...GUIDE.matchAll(/^```(\w*)\n(.*?)^```/gms)].map(([, language, code]) => ({
   language,
   code,
@@ -140,6 +142,18 @@ test("curl examples print the documented responses, with the generated key", asy
     assert.match(output, toPattern(blocks[index + 1].code));
     assert.equal(JSON.parse(output).warnings, undefined);
   }
+});
+
+test("merge example moves a delivery to the user", async (context) => {
+  const node = await startNode();
+  context.after(() => node.remove());
+  const [, code, response] = /^## Merge users\n.*?```sh\n(.*?)```\n\n```json\n(.*?)```/ms.exec(TARGETING_GUIDE);
+  await node.api.publish(JSON.parse(response).from, { id: "welcome", payload: { title: "Hello" } });
+  const variables = { ENGAGE_URL: node.url, ENGAGE_API_KEY: PUBLISH_KEY };
+  for (const attempt of ["first attempt", "retry"]) {
+    assert.equal(await run({ language: "sh", code }, { variables }), response.trim(), attempt);
+  }
+  assert.equal((await node.api.deliveries("ann")).length, 1);
 });
 
 for (const language of ["python", "js"]) {
