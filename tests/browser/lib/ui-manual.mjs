@@ -8,7 +8,7 @@ import { openPage, startPages } from "./ui-site.mjs";
 const GUIDES = fileURLToPath(new URL("../../../docs/guides/", import.meta.url));
 
 /** Each example of a payload, with its picture: `[{picture, payload}]`. */
-export const examples = [...readFileSync(`${GUIDES}views.md`, "utf8").matchAll(/!\[[^\]]*\]\((.*?)\)\n\n```json\n([^]*?)```/g)].map(([, picture, json]) => ({ picture, payload: JSON.parse(json) }));
+export const examples = [...readFileSync(`${GUIDES}payloads.md`, "utf8").matchAll(/!\[[^\]]*\]\((.*?)\)\n\n```json\n([^]*?)```/g)].map(([, picture, json]) => ({ picture, payload: JSON.parse(json) }));
 
 const CSS = `
 body { margin: 0; font: 15px/1.5 Inter, "Liberation Sans", sans-serif; color: #2a2f3a; background: #f6f7fa }
