@@ -138,8 +138,10 @@ test("its types are right for both kinds of modules, with and without a DOM, and
   assert.equal(typecheck("types-node", { "app.mts": app, "app.cts": app }, { ...kind, ...bare }), "");
 });
 
-/** The examples of the README and the recipes, in order. */
-const examples = [...(read("README.md") + read("docs/recipes.md")).matchAll(/```(tsx?)\n([\s\S]*?)```/g)]
+const PAGES = ["README.md", ...readdirSync(`${root}/docs`).map((name) => `docs/${name}`)];
+
+/** The examples of all pages, in order. The API reference has only signatures. */
+const examples = [...PAGES.filter((page) => page !== "docs/api.md").map(read).join("").matchAll(/```(tsx?)\n([\s\S]*?)```/g)]
   .map(([, kind, text]) => ({ kind: String(kind), text: String(text) }))
   // These are files of examples/nextjs, which `next build` checks.
   .filter(({ text }) => !text.startsWith("// app/"))
@@ -185,7 +187,7 @@ test("every example has right types, also by the strictest flags", () => {
   assert.equal(typecheck("readme", { ...files, "others.d.ts": others }, { ...STRICTEST, module: "esnext", moduleResolution: "bundler", lib: ["ES2022", "DOM"], types: ["node", "react"] }), "");
 });
 
-test("the README's example of a test runs", () => {
+test("the documented example of a test runs", () => {
   const example = examples.find(({ text }) => text.includes("FakeServer"))?.text ?? "";
   const run = spawnSync(process.execPath, ["--input-type=module", "-e", example], { encoding: "utf8", timeout: 20_000 });
   assert.deepEqual([run.status, run.stderr], [0, ""]);
@@ -256,7 +258,7 @@ test("npm pack in a fresh checkout includes every exported file and its source m
 });
 
 test("the README and the docs link only to files in the package", () => {
-  for (const page of ["README.md", "docs/api.md", "docs/recipes.md"]) {
+  for (const page of PAGES) {
     const links = [...read(page).matchAll(/\]\((?!https:)([^)#]+)/g)].map(([, path]) => join(dirname(page), String(path)));
     assert.deepEqual(links.filter((path) => !/^(README|docs\/\w+)\.md$/.test(path) || !existsSync(path)), [], page);
   }
