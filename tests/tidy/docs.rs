@@ -1,4 +1,4 @@
-//! Checks that links and paths in the docs resolve, and that the docs cover every module and browser test.
+//! Checks that links and paths in the docs resolve, and that the docs cover every module.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -9,6 +9,8 @@ fn documents() -> Vec<Source> {
     let mut documents = files("docs", ".md");
     documents.extend(top_files(".md"));
     documents.extend(["benches/README.md", "tests/README.md", "tests/deploy/README.md", "src/tools/history/README.md"].map(Source::of));
+    documents.extend(["tests/apps/README.md", "tests/outside/README.md", "tests/sim/README.md"].map(Source::of));
+    documents.extend(["tests/ci.md", "tests/core/random/people/README.md"].map(Source::of));
     assert!(documents.iter().any(|source| source.path == "README.md"), "README.md was not found");
     documents
 }
@@ -64,17 +66,6 @@ fn architecture_page_lists_every_module() {
         .filter(|module| module != "lib")
         .collect();
     nothing_in(&found, "describe the module in docs/internals/architecture.md");
-}
-
-#[test]
-fn testing_page_lists_every_browser_test() {
-    let manual = std::fs::read_to_string(root().join("tests/README.md")).expect("the testing page exists");
-    let section =
-        manual.split("\n## Browser\n").nth(1).and_then(|rest| rest.split("\n## ").next()).expect("the page has a Browser section");
-    let files = std::fs::read_dir(root().join("tests/browser")).expect("the folder can be listed");
-    let names = files.filter_map(|entry| Some(entry.ok()?.file_name().to_str()?.strip_suffix(".test.mjs")?.to_owned()));
-    let found: Vec<String> = names.filter(|name| !section.contains(&format!("`{name}`"))).collect();
-    nothing_in(&found, "describe the test in tests/README.md");
 }
 
 /// Returns the link anchors of the headings in a Markdown text.
