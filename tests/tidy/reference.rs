@@ -1,5 +1,6 @@
 //! Checks that the generated parts of `docs/reference/` are current. Each page has one generated block between two
-//! markers, and the text around it is written by hand. `UPDATE=1 cargo test --test tidy reference` rewrites the blocks.
+//! markers, and the text around it is written by hand. `UPDATE=1 cargo test --test tidy reference` rewrites the blocks,
+//! and the OpenAPI document, which is generated whole.
 
 mod alerts;
 mod cli;
@@ -58,10 +59,23 @@ fn metrics_page_is_current() {
     check("metrics.md", &block);
 }
 
+/// The manual's site renders the committed document, so that it builds without Rust.
+#[tokio::test]
+async fn openapi_document_is_current() {
+    let document = served_document().await;
+    let path = root().join("docs/reference/openapi.json");
+    if is_updating() {
+        fs::write(&path, format!("{document:#}\n")).expect("the document is writable");
+    } else {
+        let text = fs::read_to_string(&path).expect("the document exists");
+        let is_current = serde_json::from_str::<Value>(&text).is_ok_and(|committed| committed == document);
+        assert!(is_current, "docs/reference/openapi.json is stale; hint: run `UPDATE=1 cargo test --test tidy reference`");
+    }
+}
+
 #[tokio::test]
 async fn route_table_is_current() {
-    let body = actix_web::body::to_bytes(openapi::serve().await.into_body()).await.expect("the body is in memory");
-    let document: Value = serde_json::from_slice(&body).expect("the document is JSON");
+    let document = served_document().await;
     let mut rows: Vec<(&str, String)> = Vec::new();
     for (path, item) in document["paths"].as_object().expect("the document has paths") {
         for (method, operation) in item.as_object().expect("a path has operations") {
@@ -76,6 +90,12 @@ async fn route_table_is_current() {
     let mut block = "| Route | Access | Purpose |\n|---|---|---|\n".to_owned();
     block.extend(rows.into_iter().map(|(_, row)| row));
     check("http-api.md", &block);
+}
+
+/// Returns the OpenAPI document that a node serves.
+async fn served_document() -> Value {
+    let body = actix_web::body::to_bytes(openapi::serve().await.into_body()).await.expect("the body is in memory");
+    serde_json::from_slice(&body).expect("the document is JSON")
 }
 
 /// Returns the credential that a route requires: the roles of an API key, a user token, or none.
@@ -116,9 +136,14 @@ fn check(page: &str, block: &str) {
     let (before, rest) = text.split_once(START).expect("the page has a start marker");
     let (_, after) = rest.split_once(END).expect("the page has an end marker");
     let current = format!("{before}{START}\n{}\n\n{END}{after}", block.trim());
-    if std::env::var_os("UPDATE").is_some_and(|value| value == "1") {
+    if is_updating() {
         fs::write(&path, current).expect("the page is writable");
     } else {
         assert!(text == current, "docs/reference/{page} is stale; hint: run `UPDATE=1 cargo test --test tidy reference`");
     }
+}
+
+/// Returns whether `UPDATE=1` is set.
+fn is_updating() -> bool {
+    std::env::var_os("UPDATE").is_some_and(|value| value == "1")
 }
