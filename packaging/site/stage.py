@@ -15,9 +15,28 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
 SUMMARY = DOCS / "SUMMARY.md"
-IMAGE_SUFFIXES = {".png", ".svg"}
+# Browsers display these files as they are.
+KEPT_SUFFIXES = {".json", ".md", ".png", ".svg"}
 # Matches a code block, a code span or a relative link. Only the link has the group `path`.
 CODE_OR_LINK = re.compile(r"^ *```.*?^ *```|`[^`]*`|\]\((?P<path>[^)#:\s]+)(?=[)#])", re.DOTALL | re.MULTILINE)
+
+OPENAPI_PAGE = DOCS / "reference/openapi.md"
+# Swagger UI only displays the document. It sends no requests, because the site is not a node.
+OPENAPI_RENDERER = """
+<link rel="stylesheet" href="../swagger-ui/swagger-ui.css">
+<script src="../swagger-ui/swagger-ui-bundle.js"></script>
+<script>
+SwaggerUIBundle({
+  url: "openapi.json",
+  dom_id: "#openapi",
+  deepLinking: true,
+  defaultModelRendering: "model",
+  defaultModelsExpandDepth: 0,
+  supportedSubmitMethods: [],
+  validatorUrl: null,
+});
+</script>
+"""
 
 
 def staged_path(file: Path) -> Path:
@@ -25,7 +44,7 @@ def staged_path(file: Path) -> Path:
     path = file.relative_to(DOCS) if file.is_relative_to(DOCS) else "repository" / file.relative_to(ROOT)
     if path.name == "README.md":
         return path.with_name("index.md")
-    if path.suffix == ".md" or path.suffix in IMAGE_SUFFIXES:
+    if path.suffix in KEPT_SUFFIXES:
         return path
     # With this suffix, a browser shows the file's source instead of downloading or running it.
     return path.with_name(f"{path.name}.txt")
@@ -50,6 +69,8 @@ def staged_text(page: Path) -> str:
     if "```mermaid" in text:
         script = os.path.relpath("mermaid.min.js", folder)
         text += f'\n<script src="{script}"></script>\n'
+    if page == OPENAPI_PAGE:
+        text += OPENAPI_RENDERER
     return text
 
 
