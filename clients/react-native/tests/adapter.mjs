@@ -13,8 +13,9 @@ const AppState = {
     return { remove: () => listeners.delete(listener) };
   },
 };
+const Keyboard = { addListener: () => ({ remove: () => {} }), isVisible: () => false };
 const replacements = {
-  "react-native": { AppState, Platform: { OS: "android" }, StyleSheet: { create: (styles) => styles } },
+  "react-native": { AppState, Keyboard, Platform: { OS: "android" }, StyleSheet: { create: (styles) => styles } },
   "@react-native-community/netinfo": { addEventListener: () => () => {} },
   "react-native-safe-area-context": {},
   "react-native-webview": {},
