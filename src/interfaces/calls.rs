@@ -41,7 +41,8 @@ impl From<ProposeError> for CallError {
 pub trait Users: Send + Sync {
     /// Submits a user's command, and waits until it is applied and its effects are dispatched.
     async fn call(&self, command: Command) -> Result<Applied, CallError>;
-    /// Submits the commands of users of one shard together and in order, and returns the result of each.
+    /// Submits the commands of users of one shard together and in order, and returns the result of each. No command
+    /// overtakes an earlier one of its user that a full queue has rejected.
     async fn call_many(&self, commands: Vec<Command>) -> Vec<Result<Applied, CallError>> {
         join_all(commands.into_iter().map(|command| self.call(command))).await
     }

@@ -5,7 +5,7 @@
 
 use actix::Addr;
 use actix::prelude::SendError;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
 use super::user::User;
 use super::work::ToUser;
@@ -20,6 +20,8 @@ pub struct Mailbox {
     waiting_max: usize,
     /// One bit per node (its ID modulo 64) that has had connections of this user.
     edges: AtomicU64,
+    /// Tells the actor of a rejection before it proposes its next command. The result itself arrives later.
+    has_rejected_call: AtomicBool,
 }
 
 /// A failed send. Each variant returns the message.
@@ -34,7 +36,14 @@ pub enum NotSent {
 impl Mailbox {
     /// `addr` must have an unbounded mailbox.
     pub fn new(shard: ShardId, addr: Addr<User>, waiting_max: usize) -> Mailbox {
-        Mailbox { shard, addr, waiting_count: AtomicUsize::new(0), waiting_max, edges: AtomicU64::new(0) }
+        Mailbox {
+            shard,
+            addr,
+            waiting_count: AtomicUsize::new(0),
+            waiting_max,
+            edges: AtomicU64::new(0),
+            has_rejected_call: AtomicBool::new(false),
+        }
     }
 
     /// Sends an external message, such as a call, an attach or a client message, subject to the limit.
@@ -82,6 +91,16 @@ impl Mailbox {
                 SendError::Closed(message) => NotSent::Gone(message),
             }
         })
+    }
+
+    /// Records that the shard has rejected a caller's command.
+    pub(super) fn record_rejected_call(&self) {
+        self.has_rejected_call.store(true, Ordering::Release);
+    }
+
+    /// Whether the shard has rejected a caller's command since this was last asked.
+    pub(super) fn take_rejected_call(&self) -> bool {
+        self.has_rejected_call.swap(false, Ordering::AcqRel)
     }
 
     /// Records that a message has left the mailbox.

@@ -9,7 +9,7 @@ use async_trait::async_trait;
 use dashmap::{DashMap, Entry};
 use futures_util::{StreamExt as _, stream};
 use metrics::gauge;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock, PoisonError, RwLock, Weak};
@@ -212,17 +212,11 @@ impl Registry {
     }
 
     /// Submits a user's command without waiting for its result.
-    fn submit(&self, command: Command, is_bulk: bool) -> Result<PendingResult, CallError> {
+    fn submit(&self, command: Command) -> Result<PendingResult, CallError> {
         // Shard commands must use `call_shard`.
         let user = command.user().cloned().ok_or(CallError::Unavailable)?;
         let (responder, response) = oneshot::channel();
-        let may_skip_actor = match command {
-            Command::SetAttributes { .. } | Command::Identify { .. } => true,
-            // Only the actor limits how much of the shard's queue one user's single publishes can fill.
-            Command::Publish { .. } => is_bulk,
-            _ => false,
-        };
-        if may_skip_actor && !self.mailboxes.contains_key(&user) {
+        if is_offline_write(&command) && !self.mailboxes.contains_key(&user) {
             self.propose_without_actor(command, responder);
         } else {
             self.send(&user, ToUser::Call(Box::new(Call { command, answer: responder })))?;
@@ -230,7 +224,50 @@ impl Registry {
         Ok(response)
     }
 
-    /// Proposes a command directly. An import or a bulk publish would otherwise start an actor for each offline user.
+    /// Submits commands in order, without waiting for their results.
+    ///
+    /// A full queue can reject a large command and accept the next, smaller one. The caller's retry would then reverse the
+    /// two. Once a command is rejected, its user's later commands are therefore rejected too.
+    fn submit_in_order(&self, commands: Vec<Command>) -> Vec<Submitted> {
+        let mut submitted = Vec::with_capacity(commands.len());
+        let mut rejected_users = BTreeSet::new();
+        let mut for_actors: BTreeMap<UserId, ActorCalls> = BTreeMap::new();
+        for command in commands {
+            let Some(user) = command.user().cloned().filter(|user| !rejected_users.contains(user)) else {
+                submitted.push(Submitted::Finished(Err(CallError::Unavailable)));
+                continue;
+            };
+            let (responder, mut response) = oneshot::channel();
+            // A single publish needs the actor, which limits how much of the shard's queue one user can fill.
+            let may_skip_actor = is_offline_write(&command) || matches!(command, Command::Publish { .. });
+            if !may_skip_actor || self.mailboxes.contains_key(&user) || for_actors.contains_key(&user) {
+                let own = for_actors.entry(user).or_default();
+                own.positions.push(submitted.len());
+                own.calls.push(Call { command, answer: responder });
+                submitted.push(Submitted::Pending(response));
+                continue;
+            }
+            self.propose_without_actor(command, responder);
+            // A full queue responds immediately.
+            let Ok(result) = response.try_recv() else {
+                submitted.push(Submitted::Pending(response));
+                continue;
+            };
+            if matches!(result, Err(CallError::Unavailable)) {
+                rejected_users.insert(user);
+            }
+            submitted.push(Submitted::Finished(result));
+        }
+        for (user, ActorCalls { positions, calls }) in for_actors {
+            if let Err(error) = self.send(&user, ToUser::Calls(calls)) {
+                positions.into_iter().for_each(|position| submitted[position] = Submitted::Finished(Err(error)));
+            }
+        }
+        submitted
+    }
+
+    /// Proposes a command directly. An import, a list or a bulk publish would otherwise start an actor for each offline
+    /// user, and idle actors take more memory than the ledger does.
     ///
     /// A hello that arrives during the commit can count as quiet, which delays its offer by up to a second.
     fn propose_without_actor(&self, command: Command, responder: oneshot::Sender<Result<Applied, CallError>>) {
@@ -343,19 +380,41 @@ impl Registry {
 
 type PendingResult = oneshot::Receiver<Result<Applied, CallError>>;
 
-async fn result_of(submitted: Result<PendingResult, CallError>) -> Result<Applied, CallError> {
-    submitted?.await.unwrap_or(Err(CallError::Unknown))
+/// The state of one of several commands that were submitted together.
+enum Submitted {
+    Pending(PendingResult),
+    Finished(Result<Applied, CallError>),
+}
+
+impl Submitted {
+    async fn result(self) -> Result<Applied, CallError> {
+        match self {
+            Submitted::Pending(response) => response.await.unwrap_or(Err(CallError::Unknown)),
+            Submitted::Finished(result) => result,
+        }
+    }
+}
+
+/// The commands for one user's actor, with their positions among all submitted commands.
+#[derive(Default)]
+struct ActorCalls {
+    positions: Vec<usize>,
+    calls: Vec<Call>,
+}
+
+/// Whether a command usually comes in large numbers, for users who are not connected.
+fn is_offline_write(command: &Command) -> bool {
+    matches!(command, Command::SetAttributes { .. } | Command::Identify { .. } | Command::List { .. } | Command::Import { .. })
 }
 
 #[async_trait]
 impl Users for Registry {
     async fn call(&self, command: Command) -> Result<Applied, CallError> {
-        result_of(self.submit(command, false)).await
+        self.submit(command)?.await.unwrap_or(Err(CallError::Unknown))
     }
 
     async fn call_many(&self, commands: Vec<Command>) -> Vec<Result<Applied, CallError>> {
-        let submitted: Vec<_> = commands.into_iter().map(|command| self.submit(command, true)).collect();
-        stream::iter(submitted).then(result_of).collect().await
+        stream::iter(self.submit_in_order(commands)).then(Submitted::result).collect().await
     }
 
     async fn call_shard(&self, shard: ShardId, command: Command) -> Result<Applied, CallError> {

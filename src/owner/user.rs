@@ -86,6 +86,7 @@ impl Handler<ToUser> for User {
             ToUser::Said { attempt, said: messages } => self.handle_messages(attempt, messages),
             ToUser::Gone { device, attempt, departure } => self.handle_detach(device, attempt, departure),
             ToUser::Call(call) => self.handle_call(*call),
+            ToUser::Calls(calls) => calls.into_iter().for_each(|call| self.handle_call(call)),
             ToUser::Decided(result) => self.handle_result(*result, context),
             ToUser::Effects(effects) => {
                 let mut output = StepOutput::default();
@@ -133,6 +134,10 @@ impl User {
 
     fn propose_queued(&mut self) {
         while self.in_flight < self.shared.limits.user_in_flight_max {
+            if self.mailbox.take_rejected_call() {
+                // The caller retries that command, and its later ones must not overtake it.
+                self.reject_queued_calls();
+            }
             let Some(QueuedCommand { command, asker: reply_to }) = self.queue.pop_front() else {
                 // Free the buffer so that an idle user holds no memory for it.
                 self.queue = VecDeque::new();

@@ -44,6 +44,8 @@ pub enum ToUser {
     EdgeLost(NodeId),
     /// An ID that was merged into this user was signed out or erased.
     RevokeLinks(Box<LinkRevocation>),
+    /// Commands from one caller. If a full queue rejects one of them, the later ones are rejected too.
+    Calls(Vec<Call>),
 }
 
 /// A request to attach a connection.
@@ -181,6 +183,9 @@ impl ReplyGuard {
 
     fn report(&mut self, result: Result<Applied, ProposeError>) {
         if let Some(reply_to) = self.reply_to.take() {
+            if matches!((&reply_to, &result), (ReplyTo::Call { .. }, Err(ProposeError::Unavailable))) {
+                self.mailbox.record_rejected_call();
+            }
             self.mailbox.send(ToUser::Decided(Box::new(CommandResult { reign: self.epoch, asker: reply_to, result })));
         }
     }

@@ -51,14 +51,14 @@ impl Serve for ServeCalls {
             debug!(node = from.0, "failed to decode forwarded call");
             return;
         };
-        let is_from_visitor = matches!(&call.request, OwnerRequest::Command(command) if command.is_from_visitor());
+        let commands = commands_of(&call.request);
+        let is_from_visitor = commands.iter().any(Command::is_from_visitor);
+        let is_answer = commands.iter().any(is_answer);
         let is_reserved = is_from_visitor && self.permits.available_permits() <= CALLS_MAX / 2;
         let Some(permit) = self.permits.clone().try_acquire_owned().ok().filter(|_| !is_reserved) else {
             return responder.send(encode_response(Err(CallError::Overloaded)));
         };
         let local = self.local.clone();
-        let is_answer =
-            matches!(call.request, OwnerRequest::Command(Command::Ack { .. } | Command::Dismiss { .. } | Command::DismissWithData { .. }));
         let mut serving = Box::pin(async move {
             let timeout = call.timeout();
             let response = tokio::time::timeout(timeout, local.handle(call.request)).await.unwrap_or(Err(CallError::Unknown));
@@ -74,6 +74,19 @@ impl Serve for ServeCalls {
         }
         self.runtime.spawn(serving);
     }
+}
+
+/// Returns the commands that a request sends to users.
+fn commands_of(request: &OwnerRequest) -> &[Command] {
+    match request {
+        OwnerRequest::Command(command) => std::slice::from_ref(command),
+        OwnerRequest::Commands(commands) => commands,
+        _ => &[],
+    }
+}
+
+fn is_answer(command: &Command) -> bool {
+    matches!(command, Command::Ack { .. } | Command::Dismiss { .. } | Command::DismissWithData { .. })
 }
 
 fn without_effects(applied: Applied) -> Applied {

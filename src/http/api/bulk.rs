@@ -35,8 +35,7 @@ const REPEATED_WARNING_BYTES: usize = 1024 * 1024;
 /// Publish to many users
 ///
 /// Results are in the same order as the items. Each item succeeds or fails independently, with the result that a single
-/// publish would have had. The stored items for one user ID are committed in their order, unless an overloaded shard
-/// accepts only some of them at first.
+/// publish would have had. The stored items for one user ID are committed in their order.
 ///
 /// Each result has its own `warnings`, such as for a publish after a withdrawal. The response's `warnings` are about
 /// the whole request, including a shared `engagement`.

@@ -2,16 +2,13 @@
 //! `/v1/stream` send their messages here, and so does a page that is unloading.
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use futures_util::poll;
 use metrics::{counter, histogram};
-use std::future::Future;
-use std::pin::Pin;
 use std::sync::Arc;
-use std::task::Poll;
 use std::time::Instant;
 use tokio::task::JoinHandle;
 
 use super::edge::{ClientEdge, reject};
+use super::ordered_calls::{OrderedCalls, PendingReply};
 use crate::edge::admission;
 use crate::edge::rate::Verdict;
 use crate::edge::tracking::ClientEvent;
@@ -46,7 +43,7 @@ pub(crate) async fn messages(request: HttpRequest, payload: web::Payload, edge: 
     Ok(response.content_type("application/json").body(responses.into_list().into_bytes()))
 }
 
-async fn handle(request: &HttpRequest, payload: web::Payload, edge: &ClientEdge) -> Result<Batch, Problem> {
+async fn handle(request: &HttpRequest, payload: web::Payload, edge: &web::Data<ClientEdge>) -> Result<Batch, Problem> {
     Run::refuse_dry(request)?;
     let bearer = edge.bearer(request).await?;
     let Post { token, device, messages } = post::parse(&edge.body(payload).await?)?;
@@ -59,21 +56,14 @@ async fn handle(request: &HttpRequest, payload: web::Payload, edge: &ClientEdge)
     };
     let device = admission::device_for(&claims, device).map_err(reject)?;
     // A token without `iat` gets 1, which is earlier than any sign-out time.
-    let poster = Poster { edge, user: claims.user, device, issued_at: claims.issued_at.max(1), access: claims.access };
-    // Submit every message before awaiting any response. The user's actor processes them in this order.
-    let mut pending_responses = Vec::with_capacity(messages.len());
-    for message in messages {
-        pending_responses.push(poster.post(message).await);
-    }
-    let mut responses = Batch::default();
-    for pending in pending_responses {
-        pending.finish(&mut responses).await;
-    }
-    Ok(responses)
+    let poster = Poster { edge: edge.clone(), user: claims.user, device, issued_at: claims.issued_at.max(1), access: claims.access };
+    // A task of its own, because the page that sent a beacon does not wait for the response.
+    let posting = tokio::spawn(poster.post_all(messages));
+    posting.await.map_err(|_| Problem::new(Code::Internal, "internal server error"))
 }
 
 /// The pending response to one message.
-enum PendingResponse<'a> {
+enum PendingResponse {
     /// The message needs no response.
     Done,
     Rejected(Rejection),
@@ -84,19 +74,17 @@ enum PendingResponse<'a> {
         key: Key,
         reference: Option<i64>,
         received_at: Instant,
-        reply: ReplyFuture<'a>,
+        reply: PendingReply,
     },
     Tracked(JoinHandle<Batch>),
     Request {
         id: EngagementId,
         reference: Option<i64>,
-        reply: ReplyFuture<'a>,
+        reply: PendingReply,
     },
 }
 
-type ReplyFuture<'a> = Pin<Box<dyn Future<Output = Result<Applied, CallError>> + Send + 'a>>;
-
-impl PendingResponse<'_> {
+impl PendingResponse {
     async fn finish(self, responses: &mut Batch) {
         match self {
             PendingResponse::Done => {}
@@ -108,12 +96,12 @@ impl PendingResponse<'_> {
                 Ok(response) => responses.append(&response),
                 Err(_) => responses.push(&ServerMessage::Error(&Rejection::new(Code::Internal, "internal server error"))),
             },
-            PendingResponse::Request { id, reference, reply } => match to_request_reply(reply.await) {
+            PendingResponse::Request { id, reference, reply } => match to_request_reply(reply.result().await) {
                 Ok(reply) => respond_to_request(&id, reply, reference, |message| responses.push(message)),
                 Err(rejection) => responses.push(&ServerMessage::Error(&rejection.with_reference(reference).with_id(&id))),
             },
             PendingResponse::Ack { key, reference, received_at, reply } => {
-                let ack_response = to_ack_response(reply.await, &key, reference);
+                let ack_response = to_ack_response(reply.result().await, &key, reference);
                 let result = if let AckResponse::Error(rejection) = &ack_response { rejection.code.name() } else { "confirm" };
                 counter!(names::ACKS_TOTAL, "result" => result).increment(1);
                 histogram!(names::ACK_SECONDS).record(clock::monotonic().saturating_duration_since(received_at).as_secs_f64());
@@ -157,8 +145,8 @@ fn with_reference(response: AckResponse, reference: Option<i64>) -> AckResponse 
 }
 
 /// The device that sent the request.
-struct Poster<'a> {
-    edge: &'a ClientEdge,
+struct Poster {
+    edge: web::Data<ClientEdge>,
     user: UserId,
     device: DeviceId,
     /// When the token was issued, in seconds since the Unix epoch.
@@ -166,8 +154,23 @@ struct Poster<'a> {
     access: Access,
 }
 
-impl<'a> Poster<'a> {
-    async fn post(&self, message: Result<ClientMessage, Rejection>) -> PendingResponse<'a> {
+impl Poster {
+    /// Submits the messages in order, and returns their responses.
+    async fn post_all(self, messages: Vec<Result<ClientMessage, Rejection>>) -> Batch {
+        let mut calls = OrderedCalls::new(Arc::clone(&self.edge.users));
+        let mut pending_responses = Vec::with_capacity(messages.len());
+        for message in messages {
+            pending_responses.push(self.post(message, &mut calls).await);
+        }
+        calls.finish().await;
+        let mut responses = Batch::default();
+        for pending in pending_responses {
+            pending.finish(&mut responses).await;
+        }
+        responses
+    }
+
+    async fn post(&self, message: Result<ClientMessage, Rejection>, calls: &mut OrderedCalls) -> PendingResponse {
         if self.edge.posts.take(&self.user, clock::monotonic_ms()) != Verdict::Taken {
             counter!(names::LIMITED_TOTAL, "limit" => "messages_per_second").increment(1);
             let named = message.map_or_else(|rejection| rejection, |message| message.refuse(Code::RateLimited, ""));
@@ -186,15 +189,19 @@ impl<'a> Poster<'a> {
             Ok(user) => user,
             Err(rejection) => return PendingResponse::Rejected(rejection),
         };
+        if !matches!(message, ClientMessage::Ack { .. } | ClientMessage::Request { .. }) {
+            // The user's actor must get the earlier commands first.
+            calls.submit().await;
+        }
         let device = self.device.clone();
         match message {
             ClientMessage::Ack { ack, reference } => {
                 let (key, received_at) = (ack.key(), clock::monotonic());
-                let reply = self.submit(Command::Ack { user, by: self.by(device), ack }).await;
+                let reply = calls.add(Command::Ack { user, by: self.by(device), ack });
                 PendingResponse::Ack { key, reference, received_at, reply }
             }
             ClientMessage::Request { id, reference } => {
-                let reply = self.submit(Command::Request { user, device, id: id.clone() }).await;
+                let reply = calls.add(Command::Request { user, device, id: id.clone() });
                 PendingResponse::Request { id, reference, reply }
             }
             ClientMessage::Visible(visibility) => self.send_device_message(user, DeviceMessage::Visible(visibility)),
@@ -207,7 +214,7 @@ impl<'a> Poster<'a> {
                     Arc::clone(&self.edge.edge.events),
                     ClientEvent { user, event: *event, issued_at: self.issued_at, is_visitor: self.access.is_visitor(), reference },
                 );
-                // A task of its own, because the page that sent a beacon does not wait for the response.
+                // A task of its own, so that later messages do not wait for the event.
                 PendingResponse::Tracked(tokio::spawn(async move { event.submit(&events).await }))
             }
             ClientMessage::Ping { reference } => PendingResponse::Pong { reference },
@@ -244,27 +251,18 @@ impl<'a> Poster<'a> {
         By { issued_at: self.issued_at, ..By::posted(device) }
     }
 
-    async fn submit(&self, command: Command) -> ReplyFuture<'a> {
-        let mut reply = self.edge.users.call(command);
-        // Poll once to submit the command now. The result is awaited later.
-        if let Poll::Ready(result) = poll!(&mut reply) {
-            reply = Box::pin(std::future::ready(result));
-        }
-        reply
-    }
-
-    fn send_device_message(&self, user: UserId, message: DeviceMessage) -> PendingResponse<'a> {
+    fn send_device_message(&self, user: UserId, message: DeviceMessage) -> PendingResponse {
         self.send_to_owner(ToOwner::Posted { user, device: self.device.clone(), said: vec![message] })
     }
 
-    fn send_to_owner(&self, message: ToOwner) -> PendingResponse<'a> {
+    fn send_to_owner(&self, message: ToOwner) -> PendingResponse {
         match self.edge.edge.sessions.post(message) {
             Ok(()) => PendingResponse::Done,
             Err(_) => PendingResponse::Rejected(unreachable_shard()),
         }
     }
 
-    async fn renew(&self, token: &Token) -> PendingResponse<'a> {
+    async fn renew(&self, token: &Token) -> PendingResponse {
         let claims = match self.edge.verify(&token.0).await {
             Ok(claims) => claims,
             Err(error) => return PendingResponse::Rejected(admission::refusal(error)),

@@ -8,3 +8,4 @@ pub mod edge;
 pub mod connect;
 pub mod messages;
 pub mod stream;
+mod ordered_calls;

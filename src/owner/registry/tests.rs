@@ -4,9 +4,10 @@ use futures_util::poll;
 use std::sync::atomic::AtomicU64;
 
 use super::*;
-use crate::edge::testing::fakes::{FakeLedger, ack, attach, device, success, until, user};
+use crate::edge::testing::fakes::{FakeLedger, ack, attach, device, engagement, success, until, user};
 use crate::edge::testing::harness::{self, FakeOwners, TestNode};
-use crate::ledger::model::command::By;
+use crate::ledger::model::command::{By, ImportChange};
+use crate::ledger::model::engagement::Engagement;
 use crate::ledger::targeting::attributes::AttributePatch;
 
 fn registry(ledger: Arc<FakeLedger>, limits: Limits) -> Arc<Registry> {
@@ -139,6 +140,37 @@ async fn attribute_import_keeps_no_actors() {
         set(name).await.unwrap();
     }
     until("only the active user's actor is left", || registry.actor_count() == 1).await;
+}
+
+#[actix_web::test]
+async fn lists_and_imports_start_no_actors() {
+    let registry = registry(FakeLedger::accepting_all(), Limits { actor_idle_ms: 3_600_000, ..Limits::default() });
+    registry.call(Command::List { user: user("u1"), campaign: engagement("tour") }).await.unwrap();
+    registry.call(Command::Import { user: user("u2"), campaign: engagement("tour"), change: ImportChange::Mark(None) }).await.unwrap();
+    assert_eq!(registry.actor_count(), 0);
+}
+
+#[actix_web::test]
+async fn rejected_command_holds_back_only_its_users_later_ones() {
+    let publish = |name: &str, id: &str| Command::Publish {
+        user: user(name),
+        engagement: Arc::new(Engagement::new(engagement(id), Payload("1".into()))),
+    };
+    for has_actor in [false, true] {
+        let ledger = FakeLedger::new(|command| match command {
+            Command::Publish { engagement, .. } if engagement.id.as_str() == "large" => Some(Err(ProposeError::Unavailable)),
+            _ => Some(Ok(success(command))),
+        });
+        let registry = registry(Arc::clone(&ledger), Limits { actor_idle_ms: 3_600_000, ..Limits::default() });
+        if has_actor {
+            registry.call(command("ann")).await.unwrap();
+        }
+        let commands = vec![publish("ann", "first"), publish("ann", "large"), publish("bob", "small"), publish("ann", "small")];
+        let errors: Vec<_> = registry.call_many(commands).await.into_iter().map(Result::err).collect();
+        assert_eq!(errors, [None, Some(CallError::Unavailable), None, Some(CallError::Unavailable)], "actor: {has_actor}");
+        assert!(!ledger.commands().contains(&publish("ann", "small")));
+        assert!(registry.call(publish("ann", "small")).await.is_ok(), "the next call is not affected");
+    }
 }
 
 #[actix_web::test]

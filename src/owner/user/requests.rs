@@ -1,5 +1,7 @@
 //! Turns requests from edges and callers into commands, or rejects them if the queue is full.
 
+use std::collections::VecDeque;
+
 use metrics::counter;
 
 use super::User;
@@ -147,15 +149,23 @@ impl User {
     /// Handles loss of the shard. Edges re-attach to the next owner without being asked, and queued calls fail.
     pub(super) fn handle_shard_lost(&mut self) {
         self.attached.take().into_iter().for_each(AttachedConnection::leave);
-        for QueuedCommand { asker: reply_to, .. } in std::mem::take(&mut self.queue) {
-            if let ReplyTo::Call { answer: responder, .. } = reply_to {
-                // The caller may be gone.
-                let _ = responder.send(Err(CallError::Unavailable));
-            }
-        }
+        self.reject_queued_calls();
+        self.queue = VecDeque::new();
         self.epoch += 1;
         (self.in_flight, self.urgent_results_left, self.retries) = (0, 0, 0);
         self.unsent_reattaches = Vec::new();
+    }
+
+    /// Fails the commands of callers that have not been proposed yet. Other commands stay queued.
+    pub(super) fn reject_queued_calls(&mut self) {
+        for queued in std::mem::take(&mut self.queue) {
+            if let ReplyTo::Call { answer: responder, .. } = queued.asker {
+                // The caller may be gone.
+                let _ = responder.send(Err(CallError::Unavailable));
+            } else {
+                self.queue.push_back(queued);
+            }
+        }
     }
 
     pub(super) fn handle_call(&mut self, call: Call) {

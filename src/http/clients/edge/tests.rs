@@ -412,6 +412,20 @@ async fn posted_messages_get_responses_in_order() {
     }
 }
 
+#[actix_web::test]
+async fn posted_ack_does_not_overtake_a_rejected_one() {
+    let ledger = FakeLedger::new(|command| match command {
+        Command::Ack { ack, .. } if ack.step == 1 => Some(Err(crate::interfaces::ProposeError::Unavailable)),
+        _ => Some(Ok(success(command))),
+    });
+    let node = node(ledger, Limits::default());
+    let messages = [1, 2].map(|step| json!({"type": "ack", "id": "a", "window": "w1", "step": step}));
+    let response = node.post("/v1/messages", &json!({"token": token(60), "device": "d1", "messages": messages})).await;
+    let responses: Vec<Value> = serde_json::from_str(&response.text().await.unwrap()).unwrap();
+    assert_eq!(responses.iter().map(|response| &response["code"]).collect::<Vec<_>>(), ["unavailable", "unavailable"]);
+    assert_eq!(node.ledger.commands().len(), 1);
+}
+
 /// Regression test: these messages used to be reported as successful.
 #[actix_web::test]
 async fn posts_without_owner_get_retryable_error() {
