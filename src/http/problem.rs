@@ -22,6 +22,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(1);
 #[derive(Clone, Debug)]
 pub struct Problem {
     code: Code,
+    title: Title,
     detail: String,
     /// Extension members, such as `field`.
     members: Map<String, Value>,
@@ -30,11 +31,30 @@ pub struct Problem {
     header: Option<(&'static str, String)>,
 }
 
+/// The title of a problem. `buffer_full` has several causes, each with its own title.
+#[derive(Clone, Copy, Debug)]
+enum Title {
+    OfCode,
+    LedgerFull,
+    StorageLimit,
+}
+
 impl Problem {
     /// Creates a problem. `detail` describes this occurrence of the error.
     pub fn new(code: Code, detail: impl Into<String>) -> Problem {
         let retry_after = code.meaning().retry.then_some(RETRY_AFTER);
-        Problem { code, detail: detail.into(), members: Map::new(), retry_after, header: None }
+        Problem { code, title: Title::OfCode, detail: detail.into(), members: Map::new(), retry_after, header: None }
+    }
+
+    /// Creates the problem of a full ledger, which shares its code with a full replay buffer.
+    pub(crate) fn ledger_full(detail: impl Into<String>) -> Problem {
+        Problem { title: Title::LedgerFull, ..Problem::new(Code::BufferFull, detail) }
+    }
+
+    /// Creates the problem for a reply that does not tell a user's limit from the ledger's.
+    pub(crate) fn storage_limit() -> Problem {
+        let problem = Problem::new(Code::BufferFull, "the user or the shard has reached a storage limit");
+        Problem { title: Title::StorageLimit, ..problem }
     }
 
     /// Sets the offending field.
@@ -102,15 +122,13 @@ impl Problem {
             members: &'a Map<String, Value>,
         }
         let meaning = self.code.meaning();
-        let r#type = format!("urn:engage:problem:{}", meaning.name);
-        let document = Document {
-            r#type,
-            title: meaning.title,
-            status: meaning.status,
-            detail: &self.detail,
-            code: meaning.name,
-            members: &self.members,
+        let title = match self.title {
+            Title::OfCode => meaning.title,
+            Title::LedgerFull => "The shard's ledger is full",
+            Title::StorageLimit => "The user's state or the shard's ledger is full",
         };
+        let r#type = format!("urn:engage:problem:{}", meaning.name);
+        let document = Document { r#type, title, status: meaning.status, detail: &self.detail, code: meaning.name, members: &self.members };
         serde_json::to_string(&document).expect("strings and numbers always serialize")
     }
 }

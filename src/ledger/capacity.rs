@@ -1,4 +1,5 @@
-//! How full a ledger is. Attributes and event counts are rejected early, which reserves the rest for deliveries.
+//! How full a ledger is. Attributes, event counts, imports and lists are rejected early, which reserves the rest for
+//! deliveries.
 //!
 //! # Limits and retention
 //!
@@ -65,4 +66,12 @@ impl Capacity {
     pub(super) fn accepts_targeting(self, user: &User) -> bool {
         self == Capacity::Available || self == Capacity::KnownUsersOnly && !user.is_empty()
     }
+}
+
+/// Whether an import or a list may store more for a user. Repeating or undoing one always works.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum BulkRoom {
+    Available,
+    /// The rest of the ledger is reserved for deliveries.
+    Reserved,
 }

@@ -83,7 +83,7 @@ pub async fn withdraw(api: web::Data<Api>, request: HttpRequest) -> Result<HttpR
 async fn submit(api: &Api, command: Command) -> Result<HttpResponse, Problem> {
     match api.call(command).await?.reply {
         Reply::Picker(picker) => respond(picker),
-        Reply::Full => Err(Problem::new(Code::BufferFull, "the user or the shard has reached a storage limit")),
+        Reply::Full => Err(Problem::storage_limit()),
         _ => Err(Problem::new(Code::Internal, "unexpected ledger reply to a picker command")),
     }
 }

@@ -285,12 +285,12 @@ fn full(user: &UserId, bound: ExceededLimit) -> Problem {
         ExceededLimit::Records => (format!("user {user:?} has too many deliveries in open windows"), "limits.records_per_user"),
         ExceededLimit::Ledger => ("the ledger of this user's shard is full".to_owned(), "limits.ledger_bytes_per_shard"),
     };
-    let hint = if matches!(bound, ExceededLimit::Ledger) {
-        format!("archive ended campaigns, or raise {key}; {CAMPAIGN_HINT}")
+    let problem = if matches!(bound, ExceededLimit::Ledger) {
+        Problem::ledger_full(format!("{what}; hint: archive ended campaigns, or raise {key}; {CAMPAIGN_HINT}"))
     } else {
-        format!("the limit is {key}")
+        Problem::new(Code::BufferFull, format!("{what}; hint: the limit is {key}"))
     };
-    Problem::new(Code::BufferFull, format!("{what}; hint: {hint}")).with("bound", key)
+    problem.with("bound", key)
 }
 
 /// Rejects an engagement that would expire before its `not_before` time.

@@ -142,7 +142,7 @@ pub async fn track(api: web::Data<Api>, caller: Caller, request: HttpRequest, pa
 
 pub(crate) fn event_problem(api: &Api, error: EventError) -> Problem {
     match error {
-        EventError::Full => Problem::new(Code::BufferFull, error.to_string()),
+        EventError::Full => Problem::ledger_full(error.to_string()),
         EventError::SignedOut => Problem::new(Code::Unauthorized, error.to_string()),
         EventError::Call(error) => api.unavailable(error),
         EventError::Read(error) => error.into(),
@@ -203,7 +203,7 @@ pub async fn test(
             Ok(HttpResponse::Ok().json(StartedTest { user: user.to_string(), id: id.to_string(), state }))
         }
         Reply::Test(TestReply::Unknown) => Err(to_problem(&api, CampaignError::NotFound)),
-        Reply::Test(TestReply::Full(_)) => Err(Problem::new(Code::BufferFull, "the user or the shard has reached a storage limit")),
+        Reply::Test(TestReply::Full(_)) => Err(Problem::storage_limit()),
         _ => Err(Problem::new(Code::Internal, "unexpected ledger reply to a test")),
     }
 }

@@ -273,8 +273,7 @@ pub async fn sign_out(api: web::Data<Api>, request: HttpRequest, payload: web::P
             }
             Ok(HttpResponse::Ok().json(WasSignedOut { user, status: "signed_out", before: before * 1_000 }))
         }
-        Reply::Full => Err(Problem::new(
-            Code::BufferFull,
+        Reply::Full => Err(Problem::ledger_full(
             "the ledger of this user's shard is full; hint: archive ended campaigns, or raise limits.ledger_bytes_per_shard",
         )),
         _ => Err(Problem::new(Code::Internal, "unexpected ledger reply to a sign-out")),

@@ -1,6 +1,6 @@
-//! Decides whether a nearly full ledger still accepts a user, a visitor, or attributes and events.
+//! Decides whether a nearly full ledger still accepts a user, a visitor, attributes and events, or a bulk write.
 
-use crate::ledger::capacity::Capacity;
+use crate::ledger::capacity::{BulkRoom, Capacity};
 use crate::ledger::features::visitors::visitor_bytes_max;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::{DeviceId, UserId};
@@ -11,10 +11,8 @@ impl Ledger {
     /// Returns which data still fits under `limits.ledger_bytes_per_shard`.
     #[must_use]
     pub fn capacity(&self) -> Capacity {
-        let (bytes, bytes_max) = (self.counts.ledger_bytes + self.erased_sign_outs.bytes(), self.settings.ledger_bytes_max);
-        let has_reached =
-            |percent: u128| self.settings.version.limits_targeting_data() && u128::from(bytes) * 100 >= u128::from(bytes_max) * percent;
-        if bytes + DELIVERY_BYTES > bytes_max {
+        let has_reached = |percent: u128| self.settings.version.limits_targeting_data() && self.has_reached(percent);
+        if self.used_bytes() + DELIVERY_BYTES > self.settings.ledger_bytes_max {
             Capacity::Full
         } else if has_reached(DELIVERIES_PERCENT) {
             Capacity::DeliveriesOnly
@@ -28,6 +26,12 @@ impl Ledger {
     /// Returns the capacity that commands for attributes and events must respect.
     pub(super) fn targeting_capacity(&self) -> Capacity {
         if self.settings.version.limits_targeting_data() { self.capacity() } else { Capacity::Available }
+    }
+
+    /// Returns whether an import or a list may store more for this user, who must be loaded.
+    pub(super) fn bulk_room_for(&self, id: &UserId) -> BulkRoom {
+        let percent = if self.users.hot(id).is_some() { KNOWN_USERS_BULK_PERCENT } else { DELIVERIES_PERCENT };
+        if self.settings.version.limits_bulk_writes() && self.has_reached(percent) { BulkRoom::Reserved } else { BulkRoom::Available }
     }
 
     pub(crate) fn has_room_for_visitor(&self) -> bool {
@@ -47,11 +51,24 @@ impl Ledger {
     }
 
     pub(super) fn has_room_for_user(&self) -> bool {
-        self.counts.ledger_bytes + self.erased_sign_outs.bytes() + USER_BYTES <= self.settings.ledger_bytes_max
+        self.used_bytes() + USER_BYTES <= self.settings.ledger_bytes_max
+    }
+
+    fn used_bytes(&self) -> u64 {
+        self.counts.ledger_bytes + self.erased_sign_outs.bytes()
+    }
+
+    fn has_reached(&self, percent: u128) -> bool {
+        u128::from(self.used_bytes()) * 100 >= u128::from(self.settings.ledger_bytes_max) * percent
     }
 }
 
-/// The percentage of the limit from which attributes and event counts cannot grow.
+/// The percentage of the limit from which imports and lists also reject known users. Otherwise a list of the users whom
+/// an import has created could still fill the ledger.
+const KNOWN_USERS_BULK_PERCENT: u128 = 98;
+
+/// The percentage of the limit from which attributes and event counts cannot grow, and imports and lists cannot create a
+/// user.
 const DELIVERIES_PERCENT: u128 = 90;
 
 /// The percentage of the limit from which attributes and events cannot create a user.

@@ -42,7 +42,8 @@ impl Ledger {
                 if result.is_some() { Reply::Done } else { Reply::Full }
             }
             Command::List { user, campaign } => {
-                let reply = self.with_admitted_user(&user, effects, |user, context| deliveries::list(user, context, &campaign));
+                let room = self.bulk_room_for(&user);
+                let reply = self.with_admitted_user(&user, effects, |user, context| deliveries::list(user, context, &campaign, room));
                 Reply::List(reply.unwrap_or(ListReply::Full))
             }
             Command::Advance => self.advance(effects),
@@ -117,7 +118,10 @@ impl Ledger {
             Command::Track { user, track } => self.track(&user, &track, &RecordedValues::default(), effects),
             Command::TrackWithValues { user, track, values } => self.track(&user, &track, &values, effects),
             Command::Import { user, campaign, change } => {
-                self.write_offline_data(&user, effects, |user, context, _| Reply::Import(imports::change(user, context, &campaign, change)))
+                let room = self.bulk_room_for(&user);
+                self.write_offline_data(&user, effects, |user, context, _| {
+                    Reply::Import(imports::change(user, context, &campaign, change, room))
+                })
             }
             Command::Test { user, campaign } => {
                 Reply::Test(self.with_any_user(&user, effects, |user, context| test_delivery::start(user, context, &campaign, None)))

@@ -5,6 +5,7 @@
 
 use super::{eligibility, experiments, follow_up, imports, requests, triggers, unfinished};
 use crate::ledger::campaign::registry::{Campaigns, Due, KNOWN_MAX, Listable};
+use crate::ledger::capacity::BulkRoom;
 use crate::ledger::model::effect::PersonalValues;
 use crate::ledger::model::reply::ListReply;
 use crate::ledger::model::{Content, EngagementId, LedgerTime, Millis, Settings, State, Version};
@@ -216,7 +217,7 @@ pub(super) fn create_campaign_delivery(user: &mut User, context: &mut Context<'_
 }
 
 /// Adds the user to a campaign's list.
-pub(crate) fn list(user: &mut User, context: &mut Context<'_>, id: &EngagementId) -> ListReply {
+pub(crate) fn list(user: &mut User, context: &mut Context<'_>, id: &EngagementId, room: BulkRoom) -> ListReply {
     let campaign_number = match context.campaigns.listing(id, context.at) {
         Listable::Number(campaign_number) => campaign_number,
         Listable::Unknown => return ListReply::Unknown,
@@ -228,8 +229,12 @@ pub(crate) fn list(user: &mut User, context: &mut Context<'_>, id: &EngagementId
     if profile.is_listed(campaign_number) {
         return ListReply::Duplicate;
     }
-    if profile.listed.len() >= listings_max(context.settings.version) {
+    if room == BulkRoom::Reserved || profile.listed.len() >= listings_max(context.settings.version) {
         return ListReply::Full;
+    }
+    if profile.listed.is_empty() {
+        // Most users are on one list, and a push would allocate for four.
+        profile.listed.reserve_exact(1);
     }
     profile.listed.push(Listing { id: id.clone(), campaign_number, is_waiting });
     context.campaigns.count_of(id, campaign_number, |totals| {

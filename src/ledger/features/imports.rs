@@ -16,6 +16,7 @@ use super::participation::{Participation, Participations};
 use super::{deliveries, follow_up};
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::campaign::{Campaign, CampaignState};
+use crate::ledger::capacity::BulkRoom;
 use crate::ledger::model::command::ImportChange;
 use crate::ledger::model::reply::ImportReply;
 use crate::ledger::model::time::NEVER;
@@ -47,7 +48,7 @@ pub(crate) fn is_in_force(user: &User, campaigns: &Campaigns, id: &EngagementId,
 }
 
 /// Stores or removes the user's import.
-pub(crate) fn change(user: &mut User, context: &mut Context<'_>, id: &EngagementId, change: ImportChange) -> ImportReply {
+pub(crate) fn change(user: &mut User, context: &mut Context<'_>, id: &EngagementId, change: ImportChange, room: BulkRoom) -> ImportReply {
     let Some(campaign) = context.campaigns.get(id).cloned() else { return ImportReply::Unknown };
     if campaign.state(context.at) == CampaignState::Ended {
         return ImportReply::Ended;
@@ -56,7 +57,7 @@ pub(crate) fn change(user: &mut User, context: &mut Context<'_>, id: &Engagement
     let after = match change {
         ImportChange::Undo => None,
         _ if has_seen(user, &campaign) => before,
-        _ if before.is_none() && context.bytes_left < USER_BYTES => return ImportReply::Full,
+        _ if before.is_none() && (room == BulkRoom::Reserved || context.bytes_left < USER_BYTES) => return ImportReply::Full,
         ImportChange::MarkUnlessLater(at) => before.max(Some(Import { round: campaign.round, at })),
         ImportChange::Mark(at) => Some(Import { round: campaign.round, at: at.or(before.map(|own| own.at)).unwrap_or(context.at) }),
     };

@@ -810,6 +810,11 @@ impl Version {
     pub(crate) fn records_revised_content(self) -> bool {
         self >= Version::THIRTEENTH
     }
+
+    /// Imports and lists leave the last part of the ledger to deliveries.
+    pub(crate) fn limits_bulk_writes(self) -> bool {
+        self >= Version::THIRTEENTH
+    }
 }
 
 impl Default for Version {

@@ -1,10 +1,11 @@
-//! Ledger capacity: attributes, event counts and lists cannot fill a ledger, and are freed when no longer needed.
+//! Ledger capacity: attributes, event counts, imports and lists cannot fill a ledger, and are freed when no longer needed.
 
 use engage::ledger::campaign::explain::Cause;
 use engage::ledger::campaign::{Audience, CampaignSpec, Change};
 use engage::ledger::capacity::Capacity;
+use engage::ledger::model::command::ImportChange;
 use engage::ledger::model::limits::Settings;
-use engage::ledger::model::reply::{AttributesReply, PublishReply, TrackReply};
+use engage::ledger::model::reply::{AttributesReply, ImportReply, ListReply, PublishReply, TrackReply};
 use engage::ledger::model::time::LedgerTime;
 use engage::ledger::model::version::Version;
 use engage::ledger::targeting::Identity;
@@ -182,4 +183,58 @@ fn analytics_commands_have_a_form_for_rule_version_7() {
         assert_eq!(command.clone().for_version(Version::SEVENTH).map(|older| older.version()), Some(Version::SEVENTH));
         assert_eq!(command.for_version(Version::SIXTH), None);
     }
+}
+
+const IMPORT_REJECTED: Reply = Reply::Import(ImportReply::Full);
+const LISTING_REJECTED: Reply = Reply::List(ListReply::Full);
+
+fn import(number: u32) -> Command {
+    Command::Import { user: user(&format!("former-{number}")), campaign: id(), change: ImportChange::Mark(None) }
+}
+
+fn list(number: u32) -> Command {
+    Command::List { user: user(&format!("former-{number}")), campaign: id() }
+}
+
+/// Applies a command to successive users until one is rejected. Returns the percentage of the limit in use.
+fn fill_in_bulk(harness: &mut Harness, command: fn(u32) -> Command) -> u64 {
+    let is_rejected = |number: &u32| [IMPORT_REJECTED, LISTING_REJECTED].contains(&harness.apply(command(*number)).reply);
+    (0..1_000).find(is_rejected).expect("a user is rejected");
+    harness.ledger.counts().ledger_bytes * 100 / LIMIT_BYTES
+}
+
+fn small_ledger_with_list(version: Version) -> Harness {
+    let mut harness = small_ledger(version);
+    put(&mut harness, CampaignSpec { audience: Audience::Listed, ..nps() });
+    harness
+}
+
+#[test]
+fn imports_and_lists_stop_creating_users_at_90_percent_from_rules_13() {
+    for command in [import, list] {
+        assert!(fill_in_bulk(&mut small_ledger_with_list(Version(12)), command) >= 99);
+
+        let mut harness = small_ledger_with_list(Version::NEWEST);
+        assert_eq!(fill_in_bulk(&mut harness, command), 90);
+        let user_count = harness.ledger.counts().users;
+        // A restart changes which users are cold, which must not affect the result.
+        restart(&mut harness);
+        assert_eq!(fill_in_bulk(&mut harness, command), 90);
+        assert_eq!(harness.ledger.counts().users, user_count);
+        harness.user = user("newcomer");
+        harness.attach("phone");
+        assert!(matches!(harness.publish(engagement("receipt")), PublishReply::Queued { .. }));
+    }
+}
+
+#[test]
+fn list_of_known_users_leaves_room_for_deliveries() {
+    let mut harness = small_ledger_with_list(Version::NEWEST);
+    fill_in_bulk(&mut harness, import);
+    assert_eq!(fill_in_bulk(&mut harness, list), 98);
+    assert_eq!(harness.apply(list(0)).reply, Reply::List(ListReply::Duplicate));
+    harness.user = user("newcomer");
+    assert!(matches!(harness.publish(engagement("receipt")), PublishReply::Queued { .. }));
+    let undo = Command::Import { user: user("former-200"), campaign: id(), change: ImportChange::Undo };
+    assert_eq!(harness.apply(undo).reply, Reply::Import(ImportReply::Changed));
 }

@@ -28,7 +28,8 @@ use crate::util::clock;
 
 /// How far the caller's clock may be ahead.
 const CLOCK_SKEW_MAX: Millis = Millis(1_000);
-const LEDGER_FULL: &str = "the ledger of the user's shard is full; hint: archive ended campaigns, or raise limits.ledger_bytes_per_shard";
+const LEDGER_FULL: &str = "the ledger of the user's shard is too full, and the rest is reserved for deliveries; \
+    hint: archive ended campaigns, or raise limits.ledger_bytes_per_shard";
 
 /// The results of marking users as finished.
 #[derive(Serialize, ToSchema)]

@@ -46,6 +46,8 @@ use crate::http::state::Api;
 
 /// Limit on users that one request adds concurrently. Each occupies a slot in the queues of the user and the shard.
 const IN_FLIGHT_MAX: usize = 512;
+const LIST_FULL: &str = "the user is on too many lists, or the rest of the shard's ledger is reserved for deliveries; \
+    hint: end or archive campaigns, or raise limits.ledger_bytes_per_shard";
 
 /// Results of adding users to a campaign, in request order.
 #[derive(Clone, Debug, Serialize, ToSchema)]
@@ -245,7 +247,7 @@ pub async fn users(
             Ok(ListReply::Duplicate) => return ListedResult::done(user, "duplicate"),
             Ok(ListReply::Unknown) => to_problem(api, CampaignError::NotFound),
             Ok(ListReply::Ended | ListReply::NotByName) => to_problem(api, CampaignError::Ended),
-            Ok(ListReply::Full) => Problem::new(Code::BufferFull, "the user or the shard has reached a storage limit"),
+            Ok(ListReply::Full) => Problem::new(Code::BufferFull, LIST_FULL),
             Err(error) => api.unavailable(error),
         };
         ListedResult::to_problem(Some(user), &problem)
