@@ -29,7 +29,7 @@ impl WaitLimit {
         WaitLimit { until: clock::monotonic() + timeout.duration(), timeout }
     }
 
-    fn is_over(&self) -> bool {
+    pub(super) fn is_over(&self) -> bool {
         clock::monotonic() >= self.until
     }
 

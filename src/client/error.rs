@@ -76,6 +76,11 @@ impl ApiError {
         self.is_distrust() && matches!(self, ApiError::NoAnswer { cause, .. } if cause.to_lowercase().contains(OTHER_NAME))
     }
 
+    /// Returns whether the request used TLS and the node does not, or the reverse.
+    pub(crate) fn is_other_scheme(&self) -> bool {
+        matches!(self, ApiError::NoAnswer { cause, .. } if other_scheme(cause).is_some())
+    }
+
     /// Returns the HTTP status, if the error has one.
     #[must_use]
     pub fn status(&self) -> Option<u16> {
@@ -92,7 +97,19 @@ const OTHER_NAME: &str = "not valid for name";
 
 /// Adds a hint to the cause of a failed connection.
 fn explained(cause: &str) -> String {
-    distrust(cause).unwrap_or_else(|| format!("{cause}{NOBODY_THERE}"))
+    distrust(cause).or_else(|| other_scheme(cause).map(str::to_owned)).unwrap_or_else(|| format!("{cause}{NOBODY_THERE}"))
+}
+
+/// Recognises the errors of the TLS and HTTP libraries when each reads the other's protocol.
+fn other_scheme(cause: &str) -> Option<&'static str> {
+    let cause = cause.to_lowercase();
+    if cause.contains("corrupt message of type invalidcontenttype") {
+        Some("the server does not use TLS; hint: use an http:// URL")
+    } else if cause.contains("invalid http version parsed") {
+        Some("the server probably expects TLS; hint: use an https:// URL")
+    } else {
+        None
+    }
 }
 
 /// Translates a certificate error, which the TLS library reports by type name, into a readable message with a hint.
@@ -100,9 +117,10 @@ fn explained(cause: &str) -> String {
 fn distrust(cause: &str) -> Option<String> {
     const CERTIFICATE_ERROR_PREFIX: &str = "invalid peer certificate: ";
     const TRUST: &str = "set SSL_CERT_FILE to a file of trusted certificates";
+    const NOT_A_CA: &str = "create a self-signed certificate with `openssl req -x509 -addext basicConstraints=critical,CA:FALSE …`";
     const PLAIN: [(&str, &str, &str); 4] = [
         ("unknownissuer", "the issuer is not trusted on this machine", TRUST),
-        ("causedasendentity", "it is a CA certificate, not a server certificate", TRUST),
+        ("causedasendentity", "it is a CA certificate, not a server certificate", NOT_A_CA),
         (OTHER_NAME, "host name mismatch", "use --url https://<a name in the certificate>:<port>"),
         ("expired", "it has expired", "replace the file at http.tls_cert, which the node reloads automatically"),
     ];
@@ -137,6 +155,8 @@ mod tests {
         let untrusted = error("invalid peer certificate: UnknownIssuer");
         assert!(untrusted.contains("the issuer is not trusted on this machine") && untrusted.contains("SSL_CERT_FILE"), "{untrusted}");
         assert!(!untrusted.contains("is a node running there"), "{untrusted}");
+        let authority = error("invalid peer certificate: Other(OtherError(CaUsedAsEndEntity))");
+        assert!(authority.contains("basicConstraints=critical,CA:FALSE"), "{authority}");
         let unreachable = error("connection refused");
         assert!(unreachable.contains("waiting for other cluster members"), "{unreachable}");
     }

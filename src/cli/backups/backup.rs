@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Context, anyhow, bail};
 use clap::Args;
@@ -21,8 +22,7 @@ use crate::util::clock;
 
 /// How long to wait for a shard's owner to respond before the backup fails.
 const OWNER_TIMEOUT: Span = Span::from_secs(30);
-/// The maximum number of redirects to follow for one shard.
-const HOPS_MAX: u32 = 10;
+const OWNER_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// A backup starts again if a shard changes its owner meanwhile, up to this many attempts.
 const ATTEMPTS_MAX: u32 = 5;
 
@@ -171,33 +171,46 @@ async fn copy_shard(api: &Api, shard: u32, cut: Option<u64>, draft: &mut Draft) 
 /// the original node, which soon learns the new owner.
 async fn from_owner(api: &Api, shard: u32, cut: Option<u64>) -> anyhow::Result<Pieces> {
     let wait_limit = WaitLimit::new(OWNER_TIMEOUT);
-    for _ in 0..HOPS_MAX {
+    let mut reported = String::new();
+    loop {
         let url = match wait_limit.call(async || api.copy_shard_of_cut(shard, cut).await, is_transient).await? {
             Copied::Here(pieces) => return Ok(pieces),
             Copied::Elsewhere(url) => url,
         };
-        match api.at(&url)?.copy_shard_of_cut(shard, cut).await {
+        let obstacle = match api.at(&url)?.copy_shard_of_cut(shard, cut).await {
             Ok(Copied::Here(pieces)) => return Ok(pieces),
-            Ok(Copied::Elsewhere(_)) => {}
-            Err(error) if is_transient(&error) => output::note(format_args!("{error}")),
+            Ok(Copied::Elsewhere(_)) => "the shard is changing its owner".to_owned(),
+            Err(error) if is_transient(&error) && !error.is_other_scheme() => without_hint(&error),
             Err(error) => return Err(of_owner(error)),
+        };
+        if wait_limit.is_over() {
+            bail!(
+                "gave up after {OWNER_TIMEOUT}: {obstacle}; hint: this machine must reach every node at the HTTP address that engage status shows"
+            );
         }
-        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+        if obstacle != reported {
+            output::note(format_args!("waiting for the owner of shard {shard}: {obstacle}"));
+            reported = obstacle;
+        }
+        tokio::time::sleep(OWNER_RETRY_INTERVAL).await;
     }
-    bail!("the owner keeps changing or is unreachable from this machine; hint: engage status shows the current owner")
 }
 
-/// Replaces the hint of a certificate name mismatch. The owner's address comes from the cluster, so `--url` cannot fix
-/// it.
+/// Replaces the hints that suggest another `--url`. The owner's address comes from the cluster, so that cannot help.
 fn of_owner(error: ApiError) -> anyhow::Error {
-    if !error.is_other_name() {
+    let hint = if error.is_other_name() {
+        "a node whose http.listen is 0.0.0.0 or [::] is reached by the host in its cluster.advertise; set that to a name in its certificate"
+    } else if error.is_other_scheme() {
+        "only some nodes have HTTP TLS; finish turning it on or off, then run the backup again"
+    } else {
         return error.into();
-    }
+    };
+    anyhow!("{}; hint: {hint}", without_hint(&error))
+}
+
+fn without_hint(error: &ApiError) -> String {
     let message = error.to_string();
-    let why = message.split_once("; hint:").map_or(message.as_str(), |(why, _)| why);
-    anyhow!(
-        "{why}; hint: a node whose http.listen is 0.0.0.0 or [::] is reached by the host in its cluster.advertise; set that to a name in its certificate"
-    )
+    message.split_once("; hint:").map_or(message.as_str(), |(cause, _)| cause).to_owned()
 }
 
 #[cfg(test)]
