@@ -32,8 +32,9 @@ WORKDIR /var/lib/engage
 VOLUME /var/lib/engage
 # The cluster port (7401) listens on loopback until you set cluster.listen.
 EXPOSE 7400 7401
-# Override this check if you change the port or enable TLS. Kubernetes uses its own probes.
+# Tries plain HTTP, then TLS without verifying the certificate. ca-certificates installs openssl. Override this check if
+# you change the port. Kubernetes uses its own probes.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s \
-    CMD ["bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/7400 && printf 'GET /healthz HTTP/1.0\\r\\n\\r\\n' >&3 && grep -q ' 200 ' <&3"]
+    CMD ["bash", "-c", "request() { printf 'GET /healthz HTTP/1.0\\r\\n\\r\\n'; }; (exec 3<>/dev/tcp/127.0.0.1/7400 && request >&3 && grep -q ' 200 ' <&3) || request | openssl s_client -quiet -connect 127.0.0.1:7400 2>/dev/null | grep -q ' 200 '"]
 ENTRYPOINT ["engage"]
 CMD ["serve"]

@@ -11,7 +11,7 @@ use tokio_tungstenite::{Connector, MaybeTlsStream, WebSocketStream, client_async
 
 use crate::certificates::{Authority, text};
 use crate::expected::expected_result;
-use crate::nodes::settings;
+use crate::nodes::{dedicated, settings};
 use crate::raw::Raw;
 use crate::support::device::unbatch;
 use crate::support::host::Host;
@@ -158,4 +158,44 @@ async fn backup_connects_to_every_node_over_tls() {
         let output = runner::run(&["backup", text(&file), "--url", &url, "--key", ADMIN_KEY], &[("SSL_CERT_FILE", text(&files.ca))]);
         expected.assert_exit(&output, &["verified"]);
     }
+}
+
+#[tokio::test]
+async fn backup_explains_that_only_some_nodes_have_tls() {
+    let expected = expected_result("exit 1");
+    let (dir, authority) = (tempfile::tempdir().expect("a temporary directory"), Authority::new());
+    let files = authority.issue(dir.path());
+    let plain = settings().with("cluster.secret", SECRET).with("cluster.shards", "2");
+    let secure = plain.clone().with("http.tls_cert", text(&files.cert)).with("http.tls_key", text(&files.key));
+    let (mut n1, mut n2) = (Member::new("n1", plain, Host::on_loopback()), Member::new("n2", secure, Host::on_loopback()));
+    n1.start(&["serve"]);
+    wait::until("n1 is ready", || std::future::ready(n1.is_ready_now().then_some(()))).await;
+    n2.start(&["join", &n1.cluster_address()]);
+    let each_leads_one = |status: &Value| status["nodes"].as_array().is_some_and(|nodes| nodes.iter().all(|node| node["leaders"] == 1));
+    wait::until("each node leads a shard", || async { Some(n1.admin().get("/v1/cluster").await.ok(200)).filter(each_leads_one) }).await;
+
+    for url in [format!("http://{}", n1.address().0), format!("https://{}", n2.address().0)] {
+        let file = dir.path().join("engage.backup");
+        let output = runner::run(&["backup", text(&file), "--url", &url, "--key", ADMIN_KEY], &[("SSL_CERT_FILE", text(&files.ca))]);
+        expected.assert_exit(&output, &["only some nodes have HTTP TLS"]);
+    }
+}
+
+/// Runs the health check of the container image against a port.
+fn passes_image_health_check(address: &str) -> bool {
+    let (_, check) = include_str!("../../Dockerfile").split_once("HEALTHCHECK").expect("the image has a health check");
+    let command = check.split_once("CMD ").and_then(|(_, rest)| rest.lines().next()).expect("the check has a command");
+    let port = address.rsplit(':').next().expect("a port");
+    let command: Vec<String> = serde_json::from_str(&command.replace("7400", port)).expect("the command is a JSON list");
+    std::process::Command::new(&command[0]).args(&command[1..]).output().expect("the check runs").status.success()
+}
+
+#[tokio::test]
+async fn image_health_check_passes_with_and_without_tls() {
+    let expected = expected_result("exit 0");
+    assert!(passes_image_health_check(&tls_node().await.member.address().0), "{}", expected.text());
+    let mut plain = dedicated(&[]);
+    assert!(passes_image_health_check(&plain.address()), "{}", expected.text());
+    plain.kill();
+    assert!(!passes_image_health_check(&plain.address()));
 }
