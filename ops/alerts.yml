@@ -36,6 +36,16 @@ groups:
           summary: "The cluster has had the problem {{ $labels.code }} for 15 minutes"
           description: "Run engage status for the details. See Health verdict in docs/operating/monitoring.md."
 
+      # Open links hide these problems until one breaks, and writes can then stop. A rolling change of certificates that
+      # follows the manual causes neither.
+      - alert: EngageHandshakesFail
+        expr: max by (job, code) (engage_health_problem{code=~"certificate_expired|handshake_failing"}) == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Nodes or clients cannot make new connections: {{ $labels.code }}"
+          description: "Run engage status for the nodes and the cause. Fix their certificates or secrets, and do not restart a node meanwhile."
+
       - alert: EngageDiskStalled
         expr: max by (job) (engage_health_problem{code="disk_stalled"}) == 1
         labels: {severity: critical}

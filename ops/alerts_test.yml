@@ -405,6 +405,9 @@ tests:
       - {series: 'engage_health_problem{job="short",instance="a:7400",code="too_few_replicas"}', values: "1x20"}
       - {series: 'engage_health_problem{job="growing",instance="a:7400",code="node_joining"}', values: "1x20"}
       - {series: 'engage_health_problem{job="stalled",instance="a:7400",code="disk_stalled"}', values: "_x19 1x1"}
+      - {series: 'engage_health_problem{job="expired",instance="a:7400",code="certificate_expired"}', values: "_x17 1x3"}
+      - {series: 'engage_health_problem{job="rotating",instance="a:7400",code="handshake_failing"}', values: "_x19 1x1"}
+      - {series: 'engage_health_problem{job="typo",instance="a:7400",code="reload_failed"}', values: "1x20"}
     promql_expr_test:
       - expr: count by (alertname, job, code) (ALERTS{alertstate="firing"})
         eval_time: 20m
@@ -412,6 +415,8 @@ tests:
           - {value: 1, labels: '{alertname="EngageClusterUnavailable", job="down"}'}
           - {value: 1, labels: '{alertname="EngageClusterDegraded", job="short", code="too_few_replicas"}'}
           - {value: 1, labels: '{alertname="EngageDiskStalled", job="stalled"}'}
+          - {value: 1, labels: '{alertname="EngageHandshakesFail", job="expired", code="certificate_expired"}'}
+          - {value: 1, labels: '{alertname="EngageClusterDegraded", job="typo", code="reload_failed"}'}
 
   # Modelled on three real nodes, with one shard and 40 s per restart. n1 to n3 restart in turn. n4 joins and takes 20
   # minutes to copy its replicas. Then n2 is drained and removed, and tries to reconnect.

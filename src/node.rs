@@ -28,12 +28,15 @@
 //!
 //! A reply between nodes is limited to 5 MiB, so campaign definitions, revisions and responses are read in pages.
 
+mod backlog_trend;
 mod concurrent_start;
 pub mod backup;
 mod adapters;
 pub mod check;
 mod clustered;
+mod credentials;
 mod disk_states;
+pub(crate) mod drill;
 mod node_metrics;
 pub(crate) mod file_limit;
 mod bootstrap;
@@ -45,6 +48,7 @@ mod joining;
 mod jwks;
 mod memory;
 mod wiring;
+mod problem_log;
 mod quorum_wait;
 mod rejection_file;
 mod reload;
@@ -83,6 +87,7 @@ use crate::telemetry::traces;
 use crate::util::clock;
 
 use self::core::NodeCore;
+use drill::Mode;
 use joining::CatchingUp;
 use shard_runtime::ShardRuntime;
 use start::JoinTarget;
@@ -274,7 +279,12 @@ impl Node {
     /// # Errors
     /// Returns [`NodeError`] if the node cannot start. Nothing is left running.
     pub async fn start(config: Config) -> Result<Node, NodeError> {
-        start::node(config, None).await
+        Node::start_in(Mode::Normal, config).await
+    }
+
+    /// Like [`Node::start`], but can start a [`drill`].
+    pub(crate) async fn start_in(mode: Mode, config: Config) -> Result<Node, NodeError> {
+        start::node(config, None, mode).await
     }
 
     /// Starts a node that joins a cluster, and returns once it serves. Use [`Node::until_caught_up`] to wait for its
@@ -286,7 +296,7 @@ impl Node {
     /// # Errors
     /// Returns [`NodeError`] if the node cannot start. Nothing is left running.
     pub async fn join(config: Config, peers: &[String], progress: impl Fn(Progress) + Send + Sync + 'static) -> Result<Node, NodeError> {
-        start::node(config, Some(JoinTarget { peers: peers.to_vec(), expect: None, progress: Arc::new(progress) })).await
+        start::node(config, Some(JoinTarget { peers: peers.to_vec(), expect: None, progress: Arc::new(progress) }), Mode::Normal).await
     }
 
     /// Like [`Node::join`], but bootstraps a cluster if none exists. One of the first `expect` peers creates it once
@@ -299,7 +309,8 @@ impl Node {
         (expect, peers): (usize, &[String]),
         progress: impl Fn(Progress) + Send + Sync + 'static,
     ) -> Result<Node, NodeError> {
-        start::node(config, Some(JoinTarget { peers: peers.to_vec(), expect: Some(expect), progress: Arc::new(progress) })).await
+        start::node(config, Some(JoinTarget { peers: peers.to_vec(), expect: Some(expect), progress: Arc::new(progress) }), Mode::Normal)
+            .await
     }
 
     /// Waits until a joining node has all its assigned replicas. Returns immediately for other nodes.

@@ -13,6 +13,7 @@ mod readings;
 mod stderr;
 pub mod traces;
 
+pub(crate) use certificate::Validity;
 pub use certificate::record_certificate;
 pub use logs::{LOG_VARIABLE, LogError, LogFormat, check_filter, install_logs};
 pub use memory::available_memory;

@@ -1,5 +1,6 @@
 //! Describes every backup in a directory, including those whose name the operator chose.
 
+use super::catalog::UNFINISHED;
 use super::{BackupError, BackupName, Location};
 use crate::config::BackupUrl;
 use crate::shard::backup::file::BackupReader;
@@ -13,7 +14,14 @@ pub struct StoredBackup {
     pub bytes: u64,
 }
 
-/// The files in a directory whose name ends in `.backup`.
+impl StoredBackup {
+    /// Whether Engage chose the file's name.
+    pub(crate) fn has_generated_name(&self) -> bool {
+        self.file.to_string().rsplit('/').next().and_then(BackupName::parse).is_some()
+    }
+}
+
+/// The backups in a directory: the files whose name ends in `.backup`, and other local files that begin like a backup.
 #[derive(Default)]
 pub struct Inventory {
     /// Newest first.
@@ -29,17 +37,35 @@ impl Inventory {
     /// [`BackupError::Storage`].
     pub async fn of(directory: &Location) -> Result<Inventory, BackupError> {
         directory.require_directory().await?;
+        Inventory::or_empty(directory).await
+    }
+
+    /// Like [`Inventory::of`], but a missing directory is empty.
+    pub(crate) async fn or_empty(directory: &Location) -> Result<Inventory, BackupError> {
         let mut inventory = Inventory::default();
-        for (name, bytes) in directory.list("").await?.into_iter().filter(|(name, _)| name.ends_with(BackupUrl::EXTENSION)) {
+        for (name, bytes) in directory.list("").await? {
             let file = directory.join(&name);
+            let has_extension = name.ends_with(BackupUrl::EXTENSION);
+            if !has_extension && !may_be_backup(&file, &name).await {
+                continue;
+            }
             match identify(&file, &name).await {
                 Ok((cluster_id, made_at_ms)) => inventory.backups.push(StoredBackup { file, cluster_id, made_at_ms, bytes }),
-                Err(error) => inventory.unreadable.push(error),
+                Err(error) if has_extension => inventory.unreadable.push(error),
+                // The directory may hold other files.
+                Err(_) => {}
             }
         }
-        inventory.backups.sort_by_key(|backup| std::cmp::Reverse(backup.made_at_ms));
+        // A generated name comes before its copies.
+        inventory.backups.sort_by_cached_key(|backup| std::cmp::Reverse((backup.made_at_ms, backup.has_generated_name())));
         Ok(inventory)
     }
+}
+
+/// Whether a file without the extension may be a backup. `engage backup` accepts any name for a local file.
+async fn may_be_backup(file: &Location, name: &str) -> bool {
+    let Location::File(path) = file else { return false };
+    !name.ends_with(UNFINISHED) && tokio::fs::metadata(path).await.is_ok_and(|metadata| metadata.is_file())
 }
 
 /// Returns the cluster ID and the time of a backup.

@@ -57,7 +57,7 @@ enum Verb {
     Audience(audience::Audiences),
     /// Manage webhooks, including Slack and Teams notifications
     Webhook(webhook::Webhooks),
-    /// Show or change the global cap and the team's theme
+    /// Show or change the global cap, the team's theme, and retention, which deletes old responses
     Settings(settings::Settings),
     /// Manage single sign-on sessions
     Sso(settings::Sso),

@@ -3,9 +3,18 @@
 //! The escape is JSON's, such as `\u001b`, so JSON keeps its exact value. It also applies when stdout is a pipe or a
 //! file, because `head` and `cat` pass the text on to a terminal.
 
+use std::path::Path;
+
 /// Escapes all control characters, for text that must stay on one line.
 pub(super) fn line(text: &str) -> String {
     text.chars().map(|c| if c.is_control() { escaped(c) } else { c.to_string() }).collect()
+}
+
+/// Quotes a path for the shell, if necessary.
+pub(super) fn quoted(path: &Path) -> String {
+    let text = path.display().to_string();
+    let is_plain = text.chars().all(|c| c.is_alphanumeric() || "/._-".contains(c));
+    if is_plain { text } else { format!("'{}'", text.replace('\'', r"'\''")) }
 }
 
 fn escaped(c: char) -> String {

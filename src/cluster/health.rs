@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::directory::lag_watch::ShardLag;
 use super::meta::{MemberStatus, MetaState};
 use crate::interfaces::health::{ClusterHealth, HealthProblem, codes};
 use crate::interfaces::members::{NodeState, NodeView, ShardView};
@@ -22,8 +23,7 @@ pub(super) struct Observed<'a> {
     pub shards: &'a [ShardView],
     /// The shards that have lacked an owner for longer than a handover takes.
     pub ownerless: Vec<u16>,
-    /// The shards in which a replica lacks entries that were applied seconds ago.
-    pub lagging: Vec<ShardId>,
+    pub lags: BTreeMap<ShardId, ShardLag>,
     /// The members that are reachable and can write to their disks.
     pub working: BTreeSet<NodeId>,
     /// The problems that members report, each with the member's name.
@@ -47,19 +47,32 @@ impl Observed<'_> {
         self.state.settings.as_ref().filter(|_| !is_alone).map_or(1, |settings| usize::from(settings.replication))
     }
 
+    /// Whether the shard cannot commit, because its quorum needs a replica that is still catching up.
+    fn waits_for_replica(&self, shard: &ShardView) -> bool {
+        let Some(lag) = self.lags.get(&shard.shard) else { return false };
+        let current: Vec<NodeId> = shard.voters.iter().copied().filter(|node| !lag.behind.contains(node)).collect();
+        lag.is_at_standstill && !shard.voters.is_empty() && 2 * self.working_count(&current) <= shard.voters.len()
+    }
+
+    fn has_replica_behind(&self, shard: &ShardView) -> bool {
+        self.lags.get(&shard.shard).is_some_and(|lag| !lag.behind.is_empty()) || shard.lag.is_some_and(|lag| lag > LAG_MAX)
+    }
+
     /// Lists each shard under its worst problem.
     fn shard_problems(&self) -> impl Iterator<Item = HealthProblem> {
         let expected = self.expected_replicas();
-        let [mut no_quorum, mut no_leader, mut too_few, mut behind] = [const { Vec::new() }; 4];
+        let [mut no_quorum, mut no_leader, mut waiting, mut too_few, mut behind] = [const { Vec::new() }; 5];
         for shard in self.shards {
             let working_count = self.working_count(&shard.voters);
             let list = if 2 * working_count <= shard.voters.len() && !shard.voters.is_empty() {
                 &mut no_quorum
             } else if self.ownerless.contains(&shard.shard.0) {
                 &mut no_leader
+            } else if self.waits_for_replica(shard) {
+                &mut waiting
             } else if working_count < expected {
                 &mut too_few
-            } else if self.lagging.contains(&shard.shard) || shard.lag.is_some_and(|lag| lag > LAG_MAX) {
+            } else if self.has_replica_behind(shard) {
                 &mut behind
             } else {
                 continue;
@@ -70,6 +83,12 @@ impl Observed<'_> {
         let kinds = [
             (codes::NO_QUORUM, no_quorum, "no quorum".to_owned(), "bring back the nodes that are down"),
             (codes::NO_LEADER, no_leader, "no leader".to_owned(), "check the network and the logs of the nodes"),
+            (
+                codes::QUORUM_BEHIND,
+                waiting,
+                "writes wait for a replica that is behind".to_owned(),
+                "bring back the nodes that are down, or wait until the replica has caught up",
+            ),
             (codes::TOO_FEW_REPLICAS, too_few, fewer, "bring back or add nodes, or lower cluster.replication"),
             (codes::REPLICAS_BEHIND, behind, "replicas are behind".to_owned(), "wait for them before you stop a node"),
         ];
@@ -125,6 +144,15 @@ mod tests {
 
     /// Returns the verdict on one shard. All members vote in it and in the metadata group, and the first `working` work.
     fn verdict(members: u64, working: u64, change: impl FnOnce(&mut MetaState, &mut ShardView)) -> (HealthState, String) {
+        verdict_with_lag(members, working, ShardLag::default(), change)
+    }
+
+    fn verdict_with_lag(
+        members: u64,
+        working: u64,
+        lag: ShardLag,
+        change: impl FnOnce(&mut MetaState, &mut ShardView),
+    ) -> (HealthState, String) {
         let voters: Vec<NodeId> = (1..=members).map(NodeId).collect();
         let mut state = MetaState { meta_voters: voters.clone(), ..MetaState::clone(&meta_of(members).state()) };
         let leader = Some(NodeId(1));
@@ -132,9 +160,16 @@ mod tests {
             ShardView { shard: ShardId(0), leader, term: 1, voters, learners: Vec::new(), applied_index: 0, users: 0, lag: None };
         change(&mut state, &mut shard);
         let (ownerless, working) = (shard.leader.is_none().then_some(0).into_iter().collect(), (1..=working).map(NodeId).collect());
-        let health =
-            Observed { state: &state, nodes: &[], shards: &[shard], ownerless, lagging: Vec::new(), working, reported: Vec::new() }
-                .verdict();
+        let health = Observed {
+            state: &state,
+            nodes: &[],
+            shards: &[shard],
+            ownerless,
+            lags: [(ShardId(0), lag)].into(),
+            working,
+            reported: Vec::new(),
+        }
+        .verdict();
         (health.state, health.problems.iter().map(|problem| problem.code.as_str()).collect::<Vec<_>>().join(" "))
     }
 
@@ -157,6 +192,21 @@ mod tests {
     fn missing_leader_and_lag_are_problems() {
         assert_eq!(verdict(3, 3, |_, shard| shard.leader = None), (Unavailable, "no_leader".to_owned()));
         assert_eq!(verdict(3, 3, |_, shard| shard.lag = Some(LAG_MAX + 1)), (Degraded, "replicas_behind".to_owned()));
+    }
+
+    #[test]
+    fn quorum_that_waits_for_a_replica_is_an_outage() {
+        for (working, behind, is_at_standstill, state, codes) in [
+            (2, 2, true, Unavailable, "quorum_behind metadata_at_risk"),
+            // The shard still commits.
+            (2, 2, false, Degraded, "too_few_replicas metadata_at_risk"),
+            // The replica that is behind is the one that is down.
+            (2, 3, true, Degraded, "too_few_replicas metadata_at_risk"),
+            (3, 2, true, Degraded, "replicas_behind"),
+        ] {
+            let lag = ShardLag { behind: [NodeId(behind)].into(), is_at_standstill };
+            assert_eq!(verdict_with_lag(3, working, lag, |_, _| {}), (state, codes.to_owned()), "{working} work, {behind} is behind");
+        }
     }
 
     #[test]

@@ -51,7 +51,7 @@ impl ClusterStatus {
         let working = reachable().map(|node| node.id).filter(|node| !directory.is_stalled(*node)).collect();
         let reported = reachable().flat_map(|node| directory.problems_of(node.id).into_iter().map(|problem| (node.name.as_str(), problem)));
         let reported = reported.filter(|(_, problem)| !problem.is_warning()).collect();
-        Observed { state, nodes, shards, ownerless: directory.ownerless(), lagging: directory.lagging(), working, reported }.verdict()
+        Observed { state, nodes, shards, ownerless: directory.ownerless(), lags: directory.lags(), working, reported }.verdict()
     }
 
     fn node(&self, state: &MetaState, id: NodeId, member: &Member, shards: &[ShardView]) -> NodeView {

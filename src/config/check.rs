@@ -187,9 +187,7 @@ fn secrets(config: &Config, problems: &mut Vec<Problem>) {
     if set.len() > 1 {
         problems.push(Problem::of(set[1], format!("conflicts with {}; hint: configure only one way to verify tokens", set[0])));
     }
-    for secret in auth.token_secrets().unwrap_or_default() {
-        check_strength(auth.token_secrets_key(), &secret, JWT_SECRET_MIN_BYTES, problems);
-    }
+    token_secrets(auth, problems);
     if let Some(url) = auth.jwks_url.as_ref().filter(|url| !is_web_address(url)) {
         let message = format!("= {:?} is not an HTTP URL; hint: https://…/.well-known/jwks.json", shown_address(url));
         problems.push(Problem::of("auth.jwks_url", message));
@@ -197,6 +195,13 @@ fn secrets(config: &Config, problems: &mut Vec<Problem>) {
     // Errors in reading the file were reported when it was loaded.
     cluster_secrets(cluster, &cluster.secrets().unwrap_or_default(), problems);
     api_keys(auth, problems);
+}
+
+/// Validates the token secrets. An unreadable file is reported when it is loaded.
+pub(super) fn token_secrets(auth: &Auth, problems: &mut Vec<Problem>) {
+    for secret in auth.token_secrets().unwrap_or_default() {
+        check_strength(auth.token_secrets_key(), &secret, JWT_SECRET_MIN_BYTES, problems);
+    }
 }
 
 /// Validates the API keys.

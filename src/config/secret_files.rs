@@ -92,6 +92,13 @@ impl Auth {
         if problems.is_empty() { Ok(()) } else { Err(super::ConfigError::Invalid(problems).to_string()) }
     }
 
+    /// Validates the token secrets as a starting node does. Returns one line per problem.
+    pub(crate) fn check_token_secrets(&self) -> Result<(), String> {
+        let mut problems = Vec::new();
+        super::check::token_secrets(self, &mut problems);
+        if problems.is_empty() { Ok(()) } else { Err(super::ConfigError::Invalid(problems).to_string()) }
+    }
+
     /// Returns the name of the configuration key that supplies the token secrets.
     #[must_use]
     pub fn token_secrets_key(&self) -> &'static str {

@@ -2,12 +2,15 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::ledger::model::version::Version;
+
 /// The codes of problems. They appear in the API and in metrics, so they never change.
 pub mod codes {
     // Derived from the cluster's state.
     pub const NOT_JOINED: &str = "not_joined";
     pub const NO_QUORUM: &str = "no_quorum";
     pub const NO_LEADER: &str = "no_leader";
+    pub(crate) const QUORUM_BEHIND: &str = "quorum_behind";
     pub const TOO_FEW_REPLICAS: &str = "too_few_replicas";
     pub const REPLICAS_BEHIND: &str = "replicas_behind";
     pub const METADATA_AT_RISK: &str = "metadata_at_risk";
@@ -26,9 +29,14 @@ pub mod codes {
     pub const LEDGER_FULL: &str = "ledger_full";
     pub const LEDGER_NEARLY_FULL: &str = "ledger_nearly_full";
     pub const RESPONSE_STORE_NEARLY_FULL: &str = "response_store_nearly_full";
+    pub(crate) const RELOAD_FAILED: &str = "reload_failed";
+    pub(crate) const CERTIFICATE_EXPIRED: &str = "certificate_expired";
+    pub(crate) const HANDSHAKE_FAILING: &str = "handshake_failing";
+    pub(crate) const WEBHOOK_UNDECRYPTABLE: &str = "webhook_undecryptable";
 
     // Reported by a node as a warning.
     pub(crate) const RETENTION_BEHIND: &str = "retention_behind";
+    pub(crate) const CERTIFICATE_EXPIRING: &str = "certificate_expiring";
 }
 
 /// Keeps the reports between nodes small, whatever error text they quote.
@@ -50,7 +58,17 @@ impl HealthProblem {
 
     /// Whether the status lists this problem as advice, and leaves it out of the verdict.
     pub(crate) fn is_warning(&self) -> bool {
-        self.code == codes::RETENTION_BEHIND
+        self.warning_since().is_some()
+    }
+
+    /// Returns the first version that knows this problem as a warning, or `None` if it is not a warning. An older node
+    /// would count the unknown code towards its verdict.
+    pub(crate) fn warning_since(&self) -> Option<Version> {
+        match self.code.as_str() {
+            codes::RETENTION_BEHIND => Some(Version::ELEVENTH),
+            codes::CERTIFICATE_EXPIRING => Some(Version::THIRTEENTH),
+            _ => None,
+        }
     }
 
     /// Whether the node that reports this problem gives up its leaderships and gets no new ones.
@@ -93,8 +111,8 @@ impl ClusterHealth {
     /// Derives the state from the problems.
     #[must_use]
     pub fn of(problems: Vec<HealthProblem>) -> ClusterHealth {
-        let stops_writes =
-            |problem: &HealthProblem| [codes::NOT_JOINED, codes::NO_QUORUM, codes::NO_LEADER].contains(&problem.code.as_str());
+        let outages = [codes::NOT_JOINED, codes::NO_QUORUM, codes::NO_LEADER, codes::QUORUM_BEHIND];
+        let stops_writes = |problem: &HealthProblem| outages.contains(&problem.code.as_str());
         let state = if problems.is_empty() {
             HealthState::Healthy
         } else if problems.iter().any(stops_writes) {

@@ -8,8 +8,9 @@ pub use crate::shard::backup::data_dir::DataDirs;
 pub use crate::shard::backup::file::{BackupHeader, FileError, Writer};
 pub use crate::shard::backup::restore::{Input, RestoreError, Summary, check, check_for, check_input};
 
-use super::file_ownership;
+use super::{drill, file_ownership};
 use crate::config::Config;
+use crate::ledger::Ledger;
 use crate::services::webhooks;
 use crate::shard::ShardError;
 use crate::shard::backup::restore::{self, NewNode};
@@ -38,14 +39,28 @@ pub fn restore(file: &Path, config: &Config, done: impl FnMut(u16)) -> Result<Su
 /// # Errors
 /// Returns [`RestoreError`] if the backup or the directory is unusable.
 pub fn restore_input(input: Input, config: &Config, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
+    restore_with_contacts(input, config, done).map(|restored| restored.summary)
+}
+
+/// A completed restore.
+pub(crate) struct Restored {
+    pub summary: Summary,
+    /// Describes each receiver, store and provider that the restored node contacts once it starts.
+    pub contacts: Vec<String>,
+}
+
+/// Like [`restore_input`], but also finds what the restored node will contact.
+pub(crate) fn restore_with_contacts(input: Input, config: &Config, done: impl FnMut(u16)) -> Result<Restored, RestoreError> {
     let (data_dir, name) = (&config.node.data_dir, &config.node.name);
     let node = NewNode { data_dir, shard_count: config.cluster.shards, name, new_note: webhooks::restored_note };
-    let restored = restore::restore_input(input, &node, done);
+    let mut destinations = Vec::new();
+    let find_webhooks = |ledger: &Ledger| destinations.extend(webhooks::destinations(&ledger.feed_state()));
+    let restored = restore::restore_and_inspect(input, &node, find_webhooks, done);
     // Run this after a failure too, because the lock file may be new.
     let transferred = file_ownership::leave_to_owner(node.data_dir);
     let summary = restored?;
     let transfer_error = |source| ShardError::Io { what: "changing the ownership of", path: node.data_dir.to_owned(), source };
     // The restore itself is complete at this point.
     transferred.map_err(|source| RestoreError::Directory(transfer_error(source)))?;
-    Ok(summary)
+    Ok(Restored { summary, contacts: drill::contacts(config, &destinations) })
 }

@@ -43,6 +43,7 @@ use crate::http::state::Api;
 use crate::http::{console, routes, survey_page, views, visitors};
 use crate::interfaces::calls::Users;
 use crate::interfaces::events::ClusterEvents;
+use crate::interfaces::health::HealthProblem;
 use crate::interfaces::network::{IdentityRejection, Network};
 use crate::interfaces::peers::NodeId;
 use crate::interfaces::peers::Service;
@@ -99,6 +100,8 @@ pub struct NodeCore {
     /// The background tasks for campaigns, merges, health and the rejection of this process.
     background_tasks: [JoinHandle<()>; 7],
     event_names: Arc<dyn ClusterEvents>,
+    /// Takes the problems with keys and certificates to the health monitor.
+    pub(super) credential_problems: watch::Sender<Vec<HealthProblem>>,
     rejection: watch::Receiver<Option<IdentityRejection>>,
     registry: Arc<Registry>,
     pub(super) runtime: Handle,
@@ -168,7 +171,15 @@ impl NodeCore {
         let users: Arc<dyn Users> = clustered.router.clone();
         registry.lead_to(&users);
         let data_dir = config.node.written_dir().map(Path::to_owned);
-        let monitor = HealthMonitor::new(config, &clustered, shards.clone(), Arc::clone(&campaigns));
+        let credential_problems = watch::Sender::new(Vec::new());
+        let monitor = HealthMonitor::new(
+            config,
+            &clustered,
+            shards.clone(),
+            Arc::clone(&campaigns),
+            Arc::clone(&hooks),
+            credential_problems.subscribe(),
+        );
         let (recorded, rejection) = watch::channel(None);
         let (sso, read) = (api.sso.clone(), Arc::clone(&api.read));
         NodeCore {
@@ -186,6 +197,7 @@ impl NodeCore {
                 }),
                 runtime.spawn(RejectionFile::of(config, shards.identity()).record(clustered.links.unheard(), recorded)),
             ],
+            credential_problems,
             rejection,
             event_names,
             campaigns: web::Data::from(campaigns),
@@ -234,7 +246,12 @@ impl NodeCore {
         let files = [&auth.jwt_secret_file, &auth.jwt_public_key_file, &auth.jwks_file].into_iter().flatten().cloned().collect::<Vec<_>>();
         let tokens = {
             let auth = auth.clone();
-            let read = move || wiring::verifier(&auth).map(|keys| edge.keys.replace(keys)).map_err(|error| error.to_string());
+            let read = move || {
+                let keys = wiring::verifier(&auth).map_err(|error| error.to_string())?;
+                auth.check_token_secrets()?;
+                edge.keys.replace(keys);
+                Ok(())
+            };
             Reloadable { what: "token keys", files, read: Box::new(read) }
         };
         let files = auth.api_keys_file.iter().cloned().collect();

@@ -10,12 +10,14 @@ use tracing::{error, info, warn};
 
 use super::clustered::Clustered;
 use super::ledger_health::LedgerHealth;
+use super::problem_log::ProblemLog;
 use crate::backup::BackupProblem;
 use crate::cluster::directory::Directory;
 use crate::config::{Config, Span};
 use crate::interfaces::health::{HealthProblem, codes};
 use crate::interfaces::peers::NodeId;
 use crate::services::campaigns::Campaigns;
+use crate::services::webhooks::Hooks;
 use crate::shard::Shards;
 use crate::telemetry::names;
 use crate::util::clock;
@@ -24,13 +26,18 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// When a node starts or dies, its links come up or time out within this time of each other.
 const LINK_BROKEN_AFTER: Duration = Duration::from_secs(5);
 const RETENTION_LAG_MAX: Duration = Duration::from_secs(86_400);
+/// With this limit, a problem's detail is never truncated.
+const NAMED_WEBHOOKS_MAX: usize = 8;
 
 /// Checks this node periodically. No check waits for a lock that a stalled disk could keep held.
 pub(super) struct HealthMonitor {
     directory: Arc<Directory>,
     shards: Arc<Shards>,
     campaigns: Arc<Campaigns>,
+    hooks: Arc<Hooks>,
     backup: watch::Receiver<Option<BackupProblem>>,
+    credential_problems: watch::Receiver<Vec<HealthProblem>>,
+    log: ProblemLog,
     disk_stall: Span,
     ledgers: LedgerHealth,
     /// Since when each member has been linked to one of this node's peers, but not to this node.
@@ -38,12 +45,22 @@ pub(super) struct HealthMonitor {
 }
 
 impl HealthMonitor {
-    pub(super) fn new(config: &Config, clustered: &Clustered, shards: Arc<Shards>, campaigns: Arc<Campaigns>) -> HealthMonitor {
+    pub(super) fn new(
+        config: &Config,
+        clustered: &Clustered,
+        shards: Arc<Shards>,
+        campaigns: Arc<Campaigns>,
+        hooks: Arc<Hooks>,
+        credential_problems: watch::Receiver<Vec<HealthProblem>>,
+    ) -> HealthMonitor {
         HealthMonitor {
             directory: Arc::clone(&clustered.directory),
             shards,
             campaigns,
+            hooks,
             backup: clustered.backup_problem.clone(),
+            credential_problems,
+            log: ProblemLog::default(),
             disk_stall: config.node.disk_stall,
             ledgers: LedgerHealth::new(super::memory::ledger_limit(config)),
             unlinked_since: BTreeMap::new(),
@@ -54,10 +71,10 @@ impl HealthMonitor {
     pub(super) async fn run(mut self) {
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
-            let problems = [self.check_disk(), self.check_damage(), self.check_links(), self.check_backups(), self.check_response_store()];
-            let ledger_problems = self.ledgers.check(&self.shards);
+            let problems = self.check_all();
+            self.log.record(&problems, clock::monotonic());
             let directory = &self.directory;
-            directory.report_problems(problems.into_iter().flatten().chain(ledger_problems).chain(self.check_retention()).collect());
+            directory.report_problems(problems);
             let has_bad_disk = |node| directory.problems_of(node).iter().any(HealthProblem::is_about_the_disk);
             if has_bad_disk(directory.node()) {
                 // A leader with a broken link still serves most nodes.
@@ -66,6 +83,20 @@ impl HealthMonitor {
                 self.shards.step_down(|node| !directory.should_not_lead(node)).await;
             }
         }
+    }
+
+    fn check_all(&mut self) -> Vec<HealthProblem> {
+        let mut problems = Vec::new();
+        problems.extend(self.check_disk());
+        problems.extend(self.check_damage());
+        problems.extend(self.check_links());
+        problems.extend(self.check_backups());
+        problems.extend(self.check_response_store());
+        problems.extend(self.ledgers.check(&self.shards));
+        problems.extend(self.check_retention());
+        problems.extend(self.check_webhook_secrets());
+        problems.extend_from_slice(&self.credential_problems.borrow());
+        problems
     }
 
     fn check_disk(&self) -> Option<HealthProblem> {
@@ -122,6 +153,20 @@ impl HealthMonitor {
     fn check_response_store(&self) -> Option<HealthProblem> {
         let detail = "the response store is full or nearly full; hint: export and delete old campaigns, or raise responses.max_bytes";
         self.campaigns.is_store_nearly_full().then(|| HealthProblem::new(codes::RESPONSE_STORE_NEARLY_FULL, detail))
+    }
+
+    /// A receiver that fails is not a problem of the cluster, but a secret that this node cannot decrypt is.
+    fn check_webhook_secrets(&self) -> Option<HealthProblem> {
+        let names = self.hooks.undecryptable();
+        let webhooks = match names.len() {
+            0 => return None,
+            1..=NAMED_WEBHOOKS_MAX => format!("webhook {}", names.join(", ")),
+            count => format!("{count} webhooks"),
+        };
+        let hint =
+            "add the old cluster secret as a second line of cluster.secret_file, or PUT the webhook again with its secret or chat URL";
+        let detail = format!("the cluster secret does not decrypt the secret of {webhooks}, so nothing is sent; hint: {hint}");
+        Some(HealthProblem::new(codes::WEBHOOK_UNDECRYPTABLE, detail))
     }
 
     /// Also updates the metric, so that it grows during a long round.

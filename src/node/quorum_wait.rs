@@ -2,63 +2,122 @@
 //!
 //! A Kubernetes rollout deletes a pod even while another one is down. The deletion cannot be rejected, but the node can
 //! keep voting until its grace period ends.
+//!
+//! A voter that is behind, for example after a partition, cannot acknowledge new entries either. The stopping node waits
+//! for that voter while its backlog shrinks. A voter that never catches up must not block the rollout.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use tracing::{info, warn};
 
+use super::backlog_trend::BacklogTrend;
 use crate::cluster::directory::Directory;
 use crate::interfaces::members::NodeState;
 use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
-use crate::shard::Shards;
+use crate::shard::{BacklogSize, Shards};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Waits until this stopping node is not needed for a quorum, or until `timeout`. Returns whether it had to wait.
 pub(super) async fn wait(directory: &Directory, shards: &Shards, timeout: Duration) -> bool {
-    let is_clear = || dependent_group_count(directory, shards) == 0;
-    if timeout.is_zero() || is_clear() {
+    let mut quorums = Quorums { directory, shards, trends: BTreeMap::new() };
+    let group_count = quorums.dependent_group_count();
+    if timeout.is_zero() || group_count == 0 {
         return false;
     }
     warn!(
-        group_count = dependent_group_count(directory, shards),
+        group_count,
         timeout_s = timeout.as_secs(),
-        "shutdown delayed because it would break a quorum; hint: bring back the nodes that `engage status` lists as not ready, or send a second signal to stop now"
+        "shutdown delayed because it would break a quorum; hint: `engage status` shows the nodes that are down or behind; send a second signal to stop now"
     );
     let cleared = async {
         // Check twice, because a peer that has just reconnected briefly shows the state of its previous run.
         let mut clear_count = 0;
         while clear_count < 2 {
             tokio::time::sleep(POLL_INTERVAL).await;
-            clear_count = if is_clear() { clear_count + 1 } else { 0 };
+            quorums.measure_backlogs();
+            clear_count = if quorums.dependent_group_count() == 0 { clear_count + 1 } else { 0 };
         }
     };
     match tokio::time::timeout(timeout, cleared).await {
-        Ok(()) => info!("no quorum depends on this node; resuming shutdown"),
+        Ok(()) if quorums.trends.values().all(BacklogTrend::is_shrinking) => info!("no quorum depends on this node; resuming shutdown"),
+        Ok(()) => warn!("a lagging node is not catching up; resuming shutdown; hint: check that node's disk and network"),
         Err(_) => warn!("cluster.quorum_wait has expired; stopping although a quorum depends on this node"),
     }
     true
 }
 
-/// Counts the groups, including the metadata group, that need this node.
-fn dependent_group_count(directory: &Directory, shards: &Shards) -> usize {
-    // No quorum depends on a node that cannot write.
-    if directory.is_stalled(directory.node()) {
-        return 0;
+/// The stopping node's view of the groups that it votes in.
+struct Quorums<'a> {
+    directory: &'a Directory,
+    shards: &'a Shards,
+    /// The reachable nodes that are behind in at least one shard.
+    trends: BTreeMap<NodeId, BacklogTrend>,
+}
+
+impl Quorums<'_> {
+    fn measure_backlogs(&mut self) {
+        let behind = self.directory.lags().into_values().flat_map(|lag| lag.behind);
+        let behind: BTreeSet<NodeId> = behind.filter(|node| self.directory.neighbour(*node).is_some()).collect();
+        self.trends.retain(|node, _| behind.contains(node));
+        for node in behind {
+            let size = self.backlog_of(node);
+            self.trends.entry(node).or_default().record(size);
+        }
     }
-    // Prefer the owner's report, because a replica may not have learned of its own removal.
-    let voters_of = |shard: ShardId| match directory.members_of(shard) {
-        Some((_, members)) => Some(members.voters),
-        None => shards.members(shard).map(|members| members.voters),
-    };
-    let meta_voters = shards.meta().members().map(|members| members.voters);
-    let groups = (0..directory.shard_count()).map(ShardId).filter_map(voters_of).chain(meta_voters);
-    let state_of = |node: NodeId| match directory.neighbour(node) {
-        Some(neighbour) if !directory.is_stalled(node) => neighbour.about.state,
-        _ => NodeState::Unreachable,
-    };
-    groups.filter(|voters| is_needed(directory.node(), voters, state_of)).count()
+
+    /// Adds up a node's backlogs, because its shards share one link.
+    fn backlog_of(&self, node: NodeId) -> BacklogSize {
+        let mut total = BacklogSize::default();
+        for shard in (0..self.directory.shard_count()).map(ShardId) {
+            let Some((_, owned)) = self.directory.shard(shard) else { continue };
+            let Some(lag) = owned.members.lags.get(&node) else { continue };
+            let size = self.shards.backlog_after(shard, owned.applied_index.saturating_sub(*lag));
+            total.purged_entries += size.purged_entries;
+            total.bytes += size.bytes;
+        }
+        total
+    }
+
+    /// Counts the groups, including the metadata group, that need this node.
+    fn dependent_group_count(&self) -> usize {
+        let me = self.directory.node();
+        // No quorum depends on a node that cannot write.
+        if self.directory.is_stalled(me) {
+            return 0;
+        }
+        let mut lags = self.directory.lags();
+        let mut count = 0;
+        for shard in (0..self.directory.shard_count()).map(ShardId) {
+            let behind = lags.remove(&shard).unwrap_or_default().behind;
+            count += usize::from(is_needed(me, &self.voters_of(shard), |node| self.state_of(node, behind.contains(&node))));
+        }
+        let meta_voters = self.shards.meta().members().map(|members| members.voters).unwrap_or_default();
+        count + usize::from(is_needed(me, &meta_voters, |node| self.state_of(node, false)))
+    }
+
+    /// Prefers the owner's report, because a replica may not have learned of its own removal.
+    fn voters_of(&self, shard: ShardId) -> Vec<NodeId> {
+        match self.directory.members_of(shard) {
+            Some((_, members)) => members.voters,
+            None => self.shards.members(shard).map(|members| members.voters).unwrap_or_default(),
+        }
+    }
+
+    /// Returns the state of a voter in one group. A voter that is catching up counts as joining.
+    fn state_of(&self, node: NodeId, is_behind: bool) -> NodeState {
+        let Some(neighbour) = self.directory.neighbour(node) else { return NodeState::Unreachable };
+        if self.directory.is_stalled(node) {
+            return NodeState::Unreachable;
+        }
+        let is_catching_up = is_behind && self.trends.get(&node).is_none_or(BacklogTrend::is_shrinking);
+        match neighbour.about.state {
+            NodeState::Ready | NodeState::NotReady if is_catching_up => NodeState::Joining,
+            state => state,
+        }
+    }
 }
 
 /// Whether a group has a quorum that it would lose without `me`.

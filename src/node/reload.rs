@@ -1,4 +1,7 @@
 //! Reloads key and certificate files when they change and on SIGHUP. An invalid file leaves the current value in use.
+//!
+//! The old value hides the mistake: a revoked key still works, and the node could not restart. [`ReloadStatus`] therefore
+//! takes each failure to the health verdict.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -6,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::signal::unix::{SignalKind, signal};
+use tokio::sync::watch;
 use tracing::{info, warn};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -14,6 +18,17 @@ use crate::util::blocking;
 
 /// How often the files are checked for changes.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
+/// How soon a failed reload is retried.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The state of all reloadable files.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct ReloadStatus {
+    /// The number of successful reloads so far.
+    pub(super) reload_count: u64,
+    /// The error of each value whose files are not in use, by its name.
+    pub(super) failures: BTreeMap<&'static str, String>,
+}
 
 /// The content hash of each file, or 0 if it is unreadable.
 pub(super) type FileHashes = BTreeMap<PathBuf, u64>;
@@ -42,7 +57,7 @@ fn hashes_of<'a>(files: impl IntoIterator<Item = &'a PathBuf>) -> FileHashes {
 }
 
 /// Watches the files until cancelled. `known` holds the hashes of the contents in use.
-pub(super) async fn run(all: Vec<Reloadable>, known: FileHashes) {
+pub(super) async fn run(all: Vec<Reloadable>, known: FileHashes, status: watch::Sender<ReloadStatus>) {
     let mut hang_up = match signal(SignalKind::hangup()) {
         Ok(hang_up) => hang_up,
         Err(error) => return warn!(%error, "cannot listen for SIGHUP; files will not be reloaded"),
@@ -53,14 +68,23 @@ pub(super) async fn run(all: Vec<Reloadable>, known: FileHashes) {
         for watched in &mut all {
             watched.reload_if_needed(trigger).await;
         }
+        status.send_replace(status_of(&all));
+        let interval = if all.iter().any(|watched| watched.failed.is_some()) { RETRY_INTERVAL } else { POLL_INTERVAL };
         trigger = tokio::select! {
             Some(()) = hang_up.recv() => ReloadTrigger::Forced,
-            () = tokio::time::sleep(POLL_INTERVAL) => ReloadTrigger::IfChanged,
+            () = tokio::time::sleep(interval) => ReloadTrigger::IfChanged,
         };
         if trigger == ReloadTrigger::Forced && known.is_empty() {
             info!("received SIGHUP, but no reloadable files are configured");
         }
     }
+}
+
+fn status_of(all: &[Watched]) -> ReloadStatus {
+    // One failure can mean that a certificate has been replaced, and its key is about to be.
+    let failing = all.iter().filter(|watched| watched.failure_count > 1);
+    let failures = failing.filter_map(|watched| Some((watched.reloadable.what, watched.failed.clone()?))).collect();
+    ReloadStatus { reload_count: all.iter().map(|watched| watched.reload_count).sum(), failures }
 }
 
 /// Whether to reload only changed files or all files.
@@ -76,12 +100,15 @@ struct Watched {
     hashes: FileHashes,
     /// The error of the last load, if it failed.
     failed: Option<String>,
+    /// The number of failures since the last successful load.
+    failure_count: u64,
+    reload_count: u64,
 }
 
 impl Watched {
     fn new(reloadable: Reloadable, known: &FileHashes) -> Watched {
         let hashes = reloadable.files.iter().filter_map(|path| Some((path.clone(), *known.get(path)?))).collect();
-        Watched { reloadable: Arc::new(reloadable), hashes, failed: None }
+        Watched { reloadable: Arc::new(reloadable), hashes, failed: None, failure_count: 0, reload_count: 0 }
     }
 
     async fn reload_if_needed(&mut self, trigger: ReloadTrigger) {
@@ -102,6 +129,12 @@ impl Watched {
                 warn!(what, error, "reload failed; the previous value stays in use");
             }
             Err(_) => {}
+        }
+        if read.is_ok() {
+            self.reload_count += 1;
+            self.failure_count = 0;
+        } else {
+            self.failure_count += 1;
         }
         self.failed = read.err();
     }

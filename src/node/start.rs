@@ -10,9 +10,11 @@ use tracing::info;
 use super::bootstrap::BootstrapOutcome;
 use super::clustered::Clustered;
 use super::core::{CoreInputs, Joining, NodeCore};
+use super::credentials::CredentialWatch;
+use super::drill::{self, Mode};
 use super::joining::{self, CatchUpFailures, CatchingUp, JoiningNode};
 use super::member_addresses::LinkRoster;
-use super::reload::{self, Reloadable};
+use super::reload::{self, ReloadStatus, Reloadable};
 use super::seeds::Seeds;
 use super::shard_runtime::ShardRuntime;
 use super::wiring::LinkKeys;
@@ -69,7 +71,10 @@ pub(super) struct JoinTarget {
 }
 
 /// Starts a node; see [`Node::start`] and [`Node::join`].
-pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>) -> Result<Node, NodeError> {
+pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>, mode: Mode) -> Result<Node, NodeError> {
+    if mode == Mode::Drill {
+        drill::isolate(&mut config);
+    }
     let hashes = reload::hashes(&config);
     // Reload the API keys, because a node that restarts under a new ID does so long after loading its configuration.
     config.auth.read_api_keys().map_err(|what| NodeError::SecretFile { key: "auth.api_keys_file", what })?;
@@ -79,7 +84,7 @@ pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>) ->
     let (run, keys) = (wiring::random_edge_id(), LinkKeys::read(&config)?);
     // Finding the cluster may take long, possibly because the secret is outdated, so start reloading now. From here on,
     // SIGHUP no longer terminates the process.
-    let early_reload = resources.threads.spawn(reload::run(link_key_reloaders(&config, &keys), hashes.clone()));
+    let early_reload = resources.threads.spawn(reload::run(link_key_reloaders(&config, &keys), hashes.clone(), watch::Sender::default()));
     let cluster_address = resources.cluster_listener.local_addr().map_err(ServerError::Start)?;
     let home = home(&config)?;
     let has_made_cluster = join_target.is_none() && home.identity().is_none();
@@ -100,7 +105,7 @@ pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>) ->
             http: http_address,
             cluster: cluster_address,
             home,
-            post: wiring::post(&config),
+            post: drill::post(&config, mode),
             runtime: resources.threads.handle(),
             network: &mut |identity, disks| {
                 let link_config = wiring::link_config(&joining_node, keys.clone(), identity, Arc::clone(disks));
@@ -146,13 +151,24 @@ pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>) ->
     };
     info!(address = %server.address(), node = config.node.name, node_id = core.shards.node_id().0, "node started");
     let (threads, secrets) = (resources.threads, resources.secrets);
+    let (reload_status, reloads) = watch::channel(ReloadStatus::default());
+    let credentials = CredentialWatch {
+        node_name: config.node.name.clone(),
+        directory: Arc::clone(&core.clustered.directory),
+        links: Arc::clone(&links),
+        cluster_tls: keys.tls.clone(),
+        http_tls: certificate.clone(),
+        reloads,
+        problems: core.credential_problems.clone(),
+    };
+    threads.spawn(credentials.run());
     let mut reloaders = core.key_reloaders(&config);
     reloaders.extend(certificate.map(|certificate| http_cert_reloader(&config, certificate)));
     reloaders.extend(core.secret_reloader(&config, keys.secret));
     reloaders.extend(keys.tls.map(|tls| link_cert_reloader(&config, tls)));
     early_reload.abort();
-    threads.spawn(reload::run(reloaders, hashes));
-    if let Some(address) = wiring::jwks_source(&config) {
+    threads.spawn(reload::run(reloaders, hashes, reload_status));
+    if let Some(address) = wiring::jwks_source(&config).filter(|_| mode == Mode::Normal) {
         threads.spawn(address.keep_fresh(Arc::clone(&core.edge)));
     }
     let failed = supervisor::spawn(&threads, &core.shards, &links, &core.clustered);

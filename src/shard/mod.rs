@@ -74,6 +74,7 @@ pub use group::changes::ChangeError;
 pub use group::meta_group::MetaGroup;
 pub use group::shard_group::Owned;
 pub use log::ram_disk::RamDisk;
+pub(crate) use replication::backlog::BacklogSize;
 pub use replication::members::{Follower, Members};
 pub(crate) use replication::wire::{GroupRejection, encode_rejection};
 pub use shards::wipe::Leave;

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::{Duration, UNIX_EPOCH};
 
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose};
 use rustls::crypto::aws_lc_rs;
@@ -34,7 +35,19 @@ impl Authority {
 
     /// Writes a certificate for 127.0.0.1, its key and the CA certificate to `folder`.
     pub fn issue(&self, folder: &Path) -> TlsFiles {
+        self.issue_with(folder, CertificateParams::new(["127.0.0.1".to_owned()]).expect("a name"))
+    }
+
+    /// Like [`Authority::issue`], for a certificate that was issued an hour ago and expires after `left`.
+    pub fn issue_expiring(&self, folder: &Path, left: Duration) -> TlsFiles {
+        let now = UNIX_EPOCH + Duration::from_millis(engage::util::clock::wall_ms());
         let mut params = CertificateParams::new(["127.0.0.1".to_owned()]).expect("a name");
+        params.not_before = (now - Duration::from_secs(3_600)).into();
+        params.not_after = (now + left).into();
+        self.issue_with(folder, params)
+    }
+
+    fn issue_with(&self, folder: &Path, mut params: CertificateParams) -> TlsFiles {
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         let key = KeyPair::generate().expect("a key pair");
         let certificate = params.signed_by(&key, &self.0).expect("a certificate");

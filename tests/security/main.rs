@@ -28,6 +28,7 @@ mod sizes;
 mod links;
 mod tls;
 mod cluster_tls;
+mod credential_health;
 mod configuration;
 mod leaks;
 mod table;

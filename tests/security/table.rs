@@ -17,6 +17,7 @@ const SECTIONS: &[(&str, &str)] = &[
     ("links", "The cluster port"),
     ("cluster_tls", "TLS between nodes"),
     ("tls", "TLS on the HTTP port"),
+    ("credential_health", "Keys and certificates in the health verdict"),
     ("configuration", "Unsafe configurations"),
     ("leaks", "Secrets, tokens, payloads"),
 ];

@@ -1,6 +1,6 @@
-//! A proxy in front of each node's cluster address. For each pair of nodes, it can cut or delay traffic in either
-//! direction, or break the connections. It needs no privileges: it identifies the dialing node by the process that owns
-//! the socket.
+//! A proxy in front of each node's cluster address. For each pair of nodes, it can cut, delay or throttle traffic in
+//! either direction, or break the connections. It needs no privileges: it identifies the dialing node by the process that
+//! owns the socket.
 //!
 //! A cut is silent, like a firewall that drops packets. Connections stay open, and data in flight arrives after the cut
 //! is healed.
@@ -38,6 +38,8 @@ pub enum LinkState {
     Cut,
     /// All data is delivered after this delay.
     Slow(Duration),
+    /// At most this many bytes are delivered per second.
+    Throttled(u32),
 }
 
 /// The state of all links. Incrementing a pair's counter in `breaks` closes its connections.
@@ -192,7 +194,11 @@ async fn forward(mut from: OwnedReadHalf, to: OwnedWriteHalf, (start, end): (Nod
                 Ok(count) if count > 0 => chunk.truncate(count),
                 _ => return,
             }
-            let delay = if let LinkState::Slow(delay) = delays.borrow().state(start, end) { delay } else { Duration::ZERO };
+            let state = delays.borrow().state(start, end);
+            if let LinkState::Throttled(bytes_per_second) = state {
+                wait::pass(Duration::from_secs_f64(chunk.len() as f64 / f64::from(bytes_per_second))).await;
+            }
+            let delay = if let LinkState::Slow(delay) = state { delay } else { Duration::ZERO };
             if sender.send((clock::monotonic() + delay, chunk)).await.is_err() {
                 return;
             }

@@ -41,10 +41,9 @@ impl Backup {
     pub(in crate::cli) async fn verify(&self, argument: &Path) -> anyhow::Result<()> {
         let file = match Source::find(argument).await? {
             Source::Single(file) => file,
-            Source::Directory { directory, names } => {
-                let newest =
-                    names.first().with_context(|| format!("no backup found in {directory}; hint: check the URL, or name one file"))?;
-                directory.join(&newest.to_string())
+            Source::Directory { directory, backups } => {
+                let newest = backups.into_iter().next();
+                newest.with_context(|| format!("no backup found in {directory}; hint: check the URL, or name one file"))?.file
             }
         };
         output::note(format_args!("verifying {file}"));

@@ -8,14 +8,15 @@ use clap::Args;
 use serde_json::json;
 
 use super::argument::{Source, warn_if_future};
-use crate::backup::{BackupError, BackupName, Location};
-use crate::cli::output;
+use crate::backup::{BackupError, Location, StoredBackup};
 use crate::cli::progress::ProgressDisplay;
+use crate::cli::{escape, output};
 use crate::config::{Config, Storage};
-use crate::node::backup::{self, RestoreError, Summary};
+use crate::node::backup::{self, RestoreError, Restored, Summary};
 
 const UNDONE_CHANGES_REMINDER: &str =
     "the restore undoes later erasures, response deletions and sign-outs; hint: repeat them once the cluster is running";
+const DATA_DIR_VARIABLE: &str = "ENGAGE_NODE__DATA_DIR";
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct Restore {
@@ -46,21 +47,24 @@ impl Restore {
             output::note(format_args!("moved the old data from {data_dir} to {}", moved_to.display()));
         }
         output::note(format_args!("restoring {file} into {data_dir}"));
-        let summary = restore(&file, config.clone()).await?;
+        let Restored { summary, contacts } = restore(&file, config.clone()).await?;
         let from = &summary.header;
         warn_if_future(&file, from.made_at_ms);
         if self.json {
             output::json(
                 &json!({ "data_dir": config.node.data_dir, "from_cluster_id": from.cluster_id, "made_at": from.made_at_ms, "shards": from.shards,
-                "users": summary.users, "buffered_deliveries": summary.buffered_deliveries, "file": file.to_string() }),
+                "users": summary.users, "buffered_deliveries": summary.buffered_deliveries, "file": file.to_string(), "contacts": contacts }),
             )?;
         }
+        // Without the variable, the printed commands would start a node from the configured directory.
+        let overridden_dir = std::env::var_os(DATA_DIR_VARIABLE).map(|_| config.node.data_dir.as_path());
         output::note(format_args!(
-            "{data_dir} now holds {} from cluster {} as of {}, ready to start as a new single-node cluster\n{UNDONE_CHANGES_REMINDER}\n{}",
+            "{data_dir} now holds {} from cluster {} as of {}, ready to start as a new single-node cluster\n{UNDONE_CHANGES_REMINDER}\n{}{}",
             output::count(summary.users, "user"),
             from.cluster_id,
             output::time(from.made_at_ms),
-            next(self.config.as_deref(), &config.cluster_address(config.cluster.listen.port())),
+            contact_lines(&contacts),
+            next(self.config.as_deref(), overridden_dir, &config.cluster_address(config.cluster.listen.port())),
         ));
         Ok(())
     }
@@ -70,7 +74,7 @@ impl Restore {
     async fn choose(&self, shard_count: u16) -> anyhow::Result<Location> {
         let file = match Source::find(&self.file).await? {
             Source::Single(file) => file,
-            Source::Directory { directory, names } => return newest_good(&directory, &names, shard_count).await,
+            Source::Directory { directory, backups } => return newest_good(&directory, backups, shard_count).await,
         };
         if self.set_aside {
             check(&file, shard_count).await?;
@@ -79,12 +83,12 @@ impl Restore {
     }
 }
 
-/// Returns the first of `names`, which are ordered newest first, that passes verification.
-async fn newest_good(directory: &Location, names: &[BackupName], shard_count: u16) -> anyhow::Result<Location> {
+/// Returns the first of `backups`, which are ordered newest first, that passes verification.
+async fn newest_good(directory: &Location, backups: Vec<StoredBackup>, shard_count: u16) -> anyhow::Result<Location> {
     let (mut clusters, mut newest_of_each) = (BTreeSet::new(), Vec::new());
-    for name in names {
-        if clusters.insert(&name.cluster_id) {
-            newest_of_each.push(format!("  {}", directory.join(&name.to_string())));
+    for backup in &backups {
+        if clusters.insert(&backup.cluster_id) {
+            newest_of_each.push(format!("  {}", backup.file));
         }
     }
     // The newest backup might come from an empty cluster that started after the data was lost.
@@ -92,8 +96,7 @@ async fn newest_good(directory: &Location, names: &[BackupName], shard_count: u1
         let (count, list) = (clusters.len(), newest_of_each.join("\n"));
         bail!("{directory} holds backups of {count} clusters; hint: name the backup to restore. The newest of each cluster:\n{list}");
     }
-    for name in names {
-        let file = directory.join(&name.to_string());
+    for StoredBackup { file, .. } in backups {
         match check(&file, shard_count).await {
             Ok(_) => return Ok(file),
             Err(BackupError::Restore(error @ (RestoreError::File { .. } | RestoreError::Shard { .. }))) => {
@@ -113,19 +116,34 @@ async fn check(file: &Location, shard_count: u16) -> Result<Summary, BackupError
     .await
 }
 
-async fn restore(file: &Location, config: Config) -> Result<Summary, BackupError> {
+async fn restore(file: &Location, config: Config) -> Result<Restored, BackupError> {
     file.read(move |input| {
         let mut display = ProgressDisplay::new();
-        backup::restore_input(input, &config, |done| display.count(done.into(), config.cluster.shards.into(), "shards restored"))
+        backup::restore_with_contacts(input, &config, |done| display.count(done.into(), config.cluster.shards.into(), "shards restored"))
     })
     .await
 }
 
-/// Returns the commands to run next, on this machine and on the other nodes.
-fn next(file: Option<&Path>, address: &str) -> String {
-    let own = file.map(|file| format!(" --config {}", file.display())).unwrap_or_default();
+/// Lists what the restored node will contact. Empty if it contacts nothing.
+fn contact_lines(contacts: &[String]) -> String {
+    if contacts.is_empty() {
+        return String::new();
+    }
+    let list: String = contacts.iter().map(|contact| format!("  {}\n", escape::line(contact))).collect();
+    format!("warning: unless you start it as a drill, the node acts as the real cluster and contacts:\n{list}")
+}
+
+/// Returns the commands to run next: for a recovery, on this machine and on the other nodes, and for a drill.
+fn next(file: Option<&Path>, overridden_dir: Option<&Path>, address: &str) -> String {
+    let variable = overridden_dir.map(|dir| format!("{DATA_DIR_VARIABLE}={} ", escape::quoted(dir))).unwrap_or_default();
+    let own = file.map(|file| format!(" --config {}", escape::quoted(file))).unwrap_or_default();
     let others = file.map_or("", |_| " --config <its configuration>");
-    format!("start it: engage serve{own}\nthen, on each other machine: engage join {address}{others} --set-aside")
+    format!(
+        "for a drill that contacts nothing and writes no backups: {variable}engage serve --drill{own}\n\
+         for a recovery, stop every node of the old cluster, then\n\
+         start it: {variable}engage serve{own}\n\
+         then, on each other machine: engage join {address}{others} --set-aside"
+    )
 }
 
 #[cfg(test)]
@@ -134,9 +152,15 @@ mod tests {
 
     #[test]
     fn next_steps_repeat_the_config_option() {
-        let message = next(Some(Path::new("node1.toml")), "n1:7401");
+        let message = next(Some(Path::new("node1.toml")), None, "n1:7401");
         assert!(message.contains("engage serve --config node1.toml\n"), "{message}");
         assert!(message.ends_with("engage join n1:7401 --config <its configuration> --set-aside"), "{message}");
-        assert!(!next(None, "n1:7401").contains("--config"));
+        assert!(!next(None, None, "n1:7401").contains("--config"));
+    }
+
+    #[test]
+    fn next_steps_repeat_the_data_directory() {
+        let message = next(None, Some(Path::new("/var/tmp/a test")), "n1:7401");
+        assert!(message.contains(": ENGAGE_NODE__DATA_DIR='/var/tmp/a test' engage serve --drill\n"), "{message}");
     }
 }

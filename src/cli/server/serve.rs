@@ -15,6 +15,7 @@ use crate::cli::output;
 use crate::config::secrets::Origin;
 use crate::config::{self, Config, Storage};
 use crate::mutant;
+use crate::node::drill::{self, Mode};
 use crate::node::{self, Node, RunEnd, Signals};
 use crate::telemetry;
 use crate::util::bundles;
@@ -24,6 +25,9 @@ pub(in crate::cli) struct Serve {
     /// Configuration file [default: `ENGAGE_CONFIG`, if set]
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
+    /// Serve a restored backup as a drill: send no webhooks or traces, write no backups, and call no identity provider
+    #[arg(long)]
+    drill: bool,
     #[command(flatten)]
     parent_watch: ParentWatch,
     #[command(flatten)]
@@ -37,11 +41,16 @@ impl Serve {
         self.slow_disk.apply();
         let config = load(self.config.as_deref())?;
         telemetry::install_logs(&config.log.level, config.log.format)?;
+        let mode = if self.drill { Mode::Drill } else { Mode::Normal };
+        if mode == Mode::Drill {
+            drill::check_data(&config)?;
+            output::note(format_args!("this is a drill: the node contacts nothing and writes no backups"));
+        }
         let data_dir = config.node.data_dir.clone();
         let served = async move {
             let node = tokio::select! {
                 biased;
-                started = Node::start(config) => started?,
+                started = Node::start_in(mode, config) => started?,
                 signal = signals.next() => bail!("received {signal} during startup; hint: run the same command again to resume"),
             };
             Started { node, file: file_of(self.config), signals }.serve().await

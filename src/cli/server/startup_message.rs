@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::cli::escape::quoted;
 use crate::cli::target::url_of;
 use crate::config::{Config, Role, secrets};
 
@@ -96,13 +97,6 @@ pub(in crate::cli) fn program() -> String {
     }
     let inside = std::env::current_dir().ok().and_then(|folder| own.strip_prefix(folder).ok().map(PathBuf::from));
     quoted(&inside.unwrap_or(own))
-}
-
-/// Quotes a path for the shell, if necessary.
-fn quoted(path: &Path) -> String {
-    let text = path.display().to_string();
-    let is_plain = text.chars().all(|c| c.is_alphanumeric() || "/._-".contains(c));
-    if is_plain { text } else { format!("'{}'", text.replace('\'', r"'\''")) }
 }
 
 #[cfg(test)]

@@ -1,26 +1,48 @@
-//! Decides from an owner's reports whether a shard has a replica that is behind.
+//! Decides from an owner's reports which replicas of a shard are behind, and whether its commits have stopped.
 //!
 //! A lag in entries gives neither the size of a backlog nor the speed of the link. This module measures time instead:
-//! how long the slowest replica takes to reach an index that the owner has applied.
+//! how long each replica takes to reach an index that the owner has applied.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::catch_up::IN_FLIGHT_LAG;
 use super::heartbeat::Owned;
+use crate::interfaces::peers::NodeId;
 
 /// Spans two reports, which are up to a second apart.
 const DELAY_MAX_MS: u64 = 2_500;
 
-#[derive(Clone, Copy, Debug)]
+/// The replicas of a shard that lack entries which were applied seconds ago.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ShardLag {
+    pub behind: BTreeSet<NodeId>,
+    /// Whether the owner has applied nothing for seconds. The shard is then idle, or its quorum waits for a replica.
+    pub is_at_standstill: bool,
+}
+
+/// Follows the reports on one shard.
+#[derive(Clone, Debug)]
 pub(super) struct LagWatch {
     term: u64,
+    /// The owner first reported this index at `applied_at_ms`.
+    applied_index: u64,
+    applied_at_ms: u64,
+    is_at_standstill: bool,
+    replicas: BTreeMap<NodeId, ReplicaWatch>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct ReplicaWatch {
     /// The owner had applied this index at `since_ms`.
     target_index: u64,
     since_ms: u64,
-    pub is_behind: bool,
+    is_behind: bool,
 }
 
 impl LagWatch {
     pub fn new(report: &Owned, now_ms: u64) -> LagWatch {
-        LagWatch { term: report.term, target_index: report.applied_index, since_ms: now_ms, is_behind: false }
+        let replicas = report.members.lags.keys().map(|node| (*node, ReplicaWatch::new(report.applied_index, now_ms))).collect();
+        LagWatch { term: report.term, applied_index: report.applied_index, applied_at_ms: now_ms, is_at_standstill: false, replicas }
     }
 
     pub fn observe(&mut self, report: &Owned, now_ms: u64) {
@@ -28,13 +50,36 @@ impl LagWatch {
             return;
         }
         self.term = report.term;
-        let lag = report.members.lags.values().copied().max().unwrap_or(0);
+        if report.applied_index != self.applied_index {
+            self.applied_index = report.applied_index;
+            self.applied_at_ms = now_ms;
+        }
+        self.is_at_standstill = now_ms.saturating_sub(self.applied_at_ms) > DELAY_MAX_MS;
+        self.replicas.retain(|node, _| report.members.lags.contains_key(node));
+        for (node, lag) in &report.members.lags {
+            let replica = self.replicas.entry(*node).or_insert_with(|| ReplicaWatch::new(report.applied_index, now_ms));
+            replica.observe(report.applied_index, *lag, now_ms);
+        }
+    }
+
+    pub fn lag(&self) -> ShardLag {
+        let behind = self.replicas.iter().filter(|(_, replica)| replica.is_behind).map(|(node, _)| *node).collect();
+        ShardLag { behind, is_at_standstill: self.is_at_standstill }
+    }
+}
+
+impl ReplicaWatch {
+    fn new(applied_index: u64, now_ms: u64) -> ReplicaWatch {
+        ReplicaWatch { target_index: applied_index, since_ms: now_ms, is_behind: false }
+    }
+
+    fn observe(&mut self, applied_index: u64, lag: u64, now_ms: u64) {
         let is_late = now_ms.saturating_sub(self.since_ms) > DELAY_MAX_MS;
-        if report.applied_index.saturating_sub(lag) < self.target_index {
+        if applied_index.saturating_sub(lag) < self.target_index {
             self.is_behind |= is_late;
         } else {
             // A late replica stays behind until it also has the entries that were added meanwhile.
-            *self = LagWatch { is_behind: is_late && lag > IN_FLIGHT_LAG, ..LagWatch::new(report, now_ms) };
+            *self = ReplicaWatch { is_behind: is_late && lag > IN_FLIGHT_LAG, ..ReplicaWatch::new(applied_index, now_ms) };
         }
     }
 }
@@ -42,18 +87,32 @@ impl LagWatch {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::interfaces::peers::NodeId;
+
+    /// Returns a report in which node 3 has this lag, and node 2 has none.
+    fn report(applied_index: u64, lag: u64) -> Owned {
+        let mut report = Owned { applied_index, ..Owned::default() };
+        report.members.lags = [(NodeId(2), 0), (NodeId(3), lag)].into();
+        report
+    }
 
     /// Each report is a second, an applied index and a lag. Returns an `x` for each one that counts as behind.
     fn verdicts(reports: &[(u64, u64, u64)]) -> String {
-        let mut watch = LagWatch::new(&Owned { applied_index: 100, ..Owned::default() }, 0);
+        let mut watch = LagWatch::new(&report(100, 0), 0);
         let observe = |&(second, applied_index, lag): &(u64, u64, u64)| {
-            let mut report = Owned { applied_index, ..Owned::default() };
-            report.members.lags = [(NodeId(2), 0), (NodeId(3), lag)].into();
-            watch.observe(&report, second * 1_000);
-            if watch.is_behind { 'x' } else { '.' }
+            watch.observe(&report(applied_index, lag), second * 1_000);
+            assert!(!watch.lag().behind.contains(&NodeId(2)));
+            if watch.lag().behind.contains(&NodeId(3)) { 'x' } else { '.' }
         };
         reports.iter().map(observe).collect()
+    }
+
+    #[test]
+    fn standstill_ends_with_the_next_commit() {
+        let mut watch = LagWatch::new(&report(100, 0), 0);
+        for (second, applied_index, expected) in [(2, 100, false), (3, 100, true), (4, 101, false), (6, 101, false)] {
+            watch.observe(&report(applied_index, 20), second * 1_000);
+            assert_eq!(watch.lag().is_at_standstill, expected, "second {second}");
+        }
     }
 
     #[test]

@@ -9,7 +9,7 @@ pub(super) mod view;
 pub mod heartbeat;
 pub mod problems;
 mod catch_up;
-mod lag_watch;
+pub(crate) mod lag_watch;
 pub(super) mod transit;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -19,8 +19,6 @@ use crate::util::clock;
 
 const REPEAT_INTERVAL: Duration = Duration::from_secs(1);
 const EXPIRES_AFTER_MS: u64 = 5_000;
-/// Older nodes would count a warning towards their verdict.
-const WARNINGS_SINCE: Version = Version::ELEVENTH;
 
 /// A node's latest list, which is never empty.
 pub(super) struct Reported {
@@ -105,7 +103,7 @@ impl ProblemExchange {
 }
 
 fn for_version(problems: &[HealthProblem], version: Version) -> Vec<&HealthProblem> {
-    problems.iter().filter(|problem| version >= WARNINGS_SINCE || !problem.is_warning()).collect()
+    problems.iter().filter(|problem| problem.warning_since().is_none_or(|since| version >= since)).collect()
 }
 
 impl Serve for ProblemExchange {
@@ -138,8 +136,9 @@ mod tests {
 
     #[test]
     fn older_peer_gets_no_warnings() {
-        let problems = [codes::DISK_STALLED, codes::RETENTION_BEHIND].map(|code| HealthProblem::new(code, ""));
+        let problems = [codes::DISK_STALLED, codes::RETENTION_BEHIND, codes::CERTIFICATE_EXPIRING].map(|code| HealthProblem::new(code, ""));
         assert_eq!(for_version(&problems, Version(10)), [&problems[0]]);
+        assert_eq!(for_version(&problems, Version::TWELFTH), [&problems[0], &problems[1]]);
         assert_eq!(for_version(&problems, Version::NEWEST), problems.each_ref());
     }
 }

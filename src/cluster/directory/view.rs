@@ -5,9 +5,11 @@ use std::sync::atomic::Ordering;
 
 use super::catch_up::CatchUp;
 use super::heartbeat::{NodeReport, Owned};
+use super::lag_watch::ShardLag;
 use super::{Directory, PeerHeartbeat};
 use crate::cluster::balancer::ops::GroupMembers;
 use crate::cluster::meta::MemberStatus;
+use crate::interfaces::health::codes;
 use crate::interfaces::members::NodeState;
 use crate::interfaces::owners::{Owner, Owners};
 use crate::interfaces::peers::NodeId;
@@ -123,9 +125,9 @@ impl Directory {
         (0..self.parts.shard_count).filter(|shard| self.is_ownerless(ShardId(*shard))).collect()
     }
 
-    /// Returns the shards in which a replica lacks entries that were applied seconds ago.
-    pub(crate) fn lagging(&self) -> Vec<ShardId> {
-        self.reports().lag_watches.iter().filter(|(_, watch)| watch.is_behind).map(|(shard, _)| *shard).collect()
+    /// Returns the replicas that are behind in each shard.
+    pub(crate) fn lags(&self) -> BTreeMap<ShardId, ShardLag> {
+        self.reports().lag_watches.iter().map(|(shard, watch)| (*shard, watch.lag())).collect()
     }
 
     fn reasons_with(&self, ownerless: &[u16]) -> Vec<String> {
@@ -140,7 +142,13 @@ impl Directory {
         let stalled = self.is_stalled(self.parts.me).then_some("the node's disk is stalled");
         let reasons = stopping.into_iter().chain(joined).chain(stalled).map(str::to_owned);
         let reasons = reasons.chain(self.missing_redundancy_reason().filter(|_| joined.is_none()));
-        reasons.chain(ownerless.iter().map(|shard| format!("shard {shard} has no leader"))).collect()
+        let reasons: Vec<String> = reasons.chain(ownerless.iter().map(|shard| format!("shard {shard} has no leader"))).collect();
+        if reasons.is_empty() {
+            return reasons;
+        }
+        // A failing handshake does not make a node unready, but it is the likely cause if the node is.
+        let handshakes = self.problems_of(self.parts.me).into_iter().filter(|problem| problem.code == codes::HANDSHAKE_FAILING);
+        handshakes.map(|problem| problem.detail).chain(reasons).collect()
     }
 
     /// Returns why this node does not provide redundancy yet, so that stopping another node could lose a quorum. Shards

@@ -16,6 +16,7 @@ use super::handshake::{self, DialRequest, HandshakeError, Peer, Proven};
 use super::hello::Role;
 use super::link::Link;
 use super::members::Knock;
+use super::mismatch::Mismatch;
 use super::rejection::LinkRejection;
 use super::shared::LinkState;
 use super::socket::{Duplex, connect, secure_dialed, tune};
@@ -48,6 +49,14 @@ impl DialError {
     /// Whether the member's host refused the connection because nothing is listening.
     fn is_connection_refused(&self) -> bool {
         matches!(self, DialError::Connect(error) if error.kind() == io::ErrorKind::ConnectionRefused)
+    }
+
+    fn mismatch(&self) -> Option<Mismatch> {
+        match self {
+            DialError::Tls(error) => Mismatch::of_tls(error),
+            DialError::Handshake(error) => Mismatch::of_handshake(error),
+            DialError::Connect(_) | DialError::Timeout | DialError::NotNeeded | DialError::NoAddress => None,
+        }
     }
 
     /// Ranks errors by how informative they are: a process responded, only the host did, or nothing did.
@@ -127,8 +136,11 @@ impl Dialer {
                         backoff.reset();
                     }
                 }
-                Ok(None) => {}
-                Err((address, error)) => self.report(&address, &error, &backoff),
+                Ok(None) => self.shared.members().set_mismatch(self.node, None),
+                Err((address, error)) => {
+                    self.shared.members().set_mismatch(self.node, error.mismatch());
+                    self.report(&address, &error, &backoff);
+                }
             }
             tokio::select! {
                 () = tokio::time::sleep(backoff.next_wait()) => {}

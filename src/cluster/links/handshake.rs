@@ -27,6 +27,8 @@ use crate::util::rng::rng;
 
 const VERDICT_HEAD_BYTES: usize = 4;
 const READY: u8 = 0;
+/// The first byte of a TLS alert, which is how a node with TLS responds to a plain hello.
+const TLS_ALERT: u8 = 0x15;
 
 /// Why a handshake failed.
 #[derive(Debug, thiserror::Error)]
@@ -141,7 +143,11 @@ pub async fn dial<S: Wire>(
     stream.flush().await?;
 
     let mut challenge = [0; CHALLENGE_BYTES];
-    stream.read_exact(&mut challenge).await?;
+    challenge[0] = stream.read_u8().await?;
+    if challenge[0] == TLS_ALERT {
+        return Err(HandshakeError::Rejected(LinkRejection::Tls));
+    }
+    stream.read_exact(&mut challenge[1..]).await?;
     let version = read_challenge(&challenge).map_err(HandshakeError::Rejected)?.map_err(|rejection| HandshakeError::RejectedBy {
         rejection,
         proof: Proven::No,

@@ -15,6 +15,7 @@ use super::handshake::{self, DialRequest, HandshakeError, Me, Peer, Wire};
 use super::hello::{HelloExtension, Identity, Role};
 use super::inbox::InboxError;
 use super::joiner_frame::{read, write};
+use super::mismatch::Mismatch;
 use super::rejection::LinkRejection;
 use super::socket::{Duplex, connect, is_here, is_self_connection, secure_dialed, tune};
 use super::tls::LinkTls;
@@ -121,6 +122,12 @@ pub async fn send_join_request(address: &str, config: &JoinerConfig, body: Bytes
         }
     }
     Err(failed.unwrap_or_else(|| no_address_error(address)))
+}
+
+/// Authenticates at a member's address, and changes nothing there.
+pub(super) async fn test_handshake(address: &str, config: &JoinerConfig) -> Result<(), JoinerError> {
+    // The member would log a connection that closes without a request.
+    send_join_request(address, config, Bytes::new()).await.map(drop)
 }
 
 /// The result of probing one resolved address.
@@ -257,6 +264,12 @@ async fn run_handshake(stream: TcpStream, address: &str, config: &JoinerConfig) 
         Ok(Peer { node, uuid, name, address, .. }) => Ok((stream, NodeInfo { cluster_id, uuid, node, name, address })),
         Err(HandshakeError::RejectedBy { rejection, .. }) => Err(JoinerError::Refused { address: to_owned(), refusal: rejection }),
         Err(HandshakeError::Rejected(LinkRejection::Broken)) => Err(JoinerError::NoNode { address: to_owned() }),
+        Err(HandshakeError::Rejected(LinkRejection::Tls)) => {
+            Err(JoinerError::Tls { address: to_owned(), error: io::Error::other("the peer uses TLS, and this node does not") })
+        }
+        Err(HandshakeError::Io(error)) if Mismatch::of_certificate(&error).is_some() => {
+            Err(JoinerError::Tls { address: to_owned(), error })
+        }
         Err(HandshakeError::Rejected(rejection)) => Err(JoinerError::Distrusted { address: to_owned(), refusal: rejection }),
         Err(HandshakeError::GivenUp | HandshakeError::Io(_)) => Err(JoinerError::NoHandshake { address: to_owned() }),
     }

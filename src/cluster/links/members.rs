@@ -11,6 +11,7 @@ use tokio::sync::{Notify, watch};
 use tokio::task::AbortHandle;
 
 use super::hello::{Hello, Identity, OLDEST_VERSION, Role, VERSION};
+use super::mismatch::Mismatch;
 use super::rejection::LinkRejection;
 use crate::interfaces::peers::NodeId;
 
@@ -39,6 +40,8 @@ pub struct PeerMember {
     /// Makes the dialer retry immediately.
     pub wake: Arc<Notify>,
     pub knocks: watch::Sender<Option<Knock>>,
+    /// Set if the last handshake failed because of the two nodes' settings.
+    pub mismatch: Option<Mismatch>,
 }
 
 /// An authenticated request to be dialed.
@@ -120,6 +123,19 @@ impl Members {
     /// Returns the version of a node's most recent link.
     pub fn version_of(&self, node: NodeId) -> u16 {
         self.by_id.get(&node).and_then(|member| member.version).unwrap_or(OLDEST_VERSION)
+    }
+
+    /// Records the result of the last handshake with a member.
+    pub fn set_mismatch(&mut self, node: NodeId, mismatch: Option<Mismatch>) {
+        if let Some(member) = self.member(node) {
+            member.mismatch = mismatch;
+        }
+    }
+
+    /// Returns the members that have a mismatch.
+    pub fn mismatches(&self) -> BTreeMap<NodeId, Mismatch> {
+        let members = self.by_id.iter().filter(|(_, member)| member.address.is_some());
+        members.filter_map(|(node, member)| Some((*node, member.mismatch.clone()?))).collect()
     }
 
     /// Whether there is any other member.

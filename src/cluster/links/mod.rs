@@ -32,6 +32,7 @@ mod lanes;
 mod link;
 mod members;
 mod meters;
+mod mismatch;
 mod proof;
 mod rejection;
 mod dispatch;
@@ -48,6 +49,7 @@ mod tests;
 #[path = "../../../tests/fuzz/checks/links.rs"]
 mod fuzz_checks;
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -63,6 +65,7 @@ use tracing::error;
 pub use config::{LaneLimit, LinkConfig, LinkSecret, LinkTuning};
 pub use joiner::{JoinerConfig, JoinerError, NodeInfo, ProbeResult, ProbedAddress, members_at, probe_address, send_join_request};
 pub(super) use meters::Meters;
+pub(crate) use mismatch::Mismatch;
 pub use rejection::LinkRejection;
 pub use starting::{Starting, StartupListener};
 pub use tls::{LinkTls, LinkTlsError, LinkTlsFiles};
@@ -74,6 +77,7 @@ use crate::ledger::model::version::Version;
 use crate::util::clock;
 use admission::Admission;
 use dialing::Dialer;
+use mismatch::Probe;
 use shared::LinkState;
 
 /// All links of this node. They keep running when this is dropped; call [`Links::stop`] to close them.
@@ -131,6 +135,27 @@ impl Links {
     /// Sets the cluster's rule version. New links to members that do not support it are rejected.
     pub fn require(&self, version: Version) {
         self.shared.admission(|admission| admission.require(version.0));
+    }
+
+    /// Returns the members with which the last handshake failed because of TLS settings or secrets.
+    pub(crate) fn mismatches(&self) -> BTreeMap<NodeId, Mismatch> {
+        self.shared.members().mismatches()
+    }
+
+    /// Makes a new handshake with each linked member, and updates [`Links::mismatches`]. Returns whether all succeeded.
+    pub(crate) async fn test_handshakes(&self) -> bool {
+        let nodes: Vec<NodeId> = self.up().into_iter().map(|link| link.node).collect();
+        let probes = join_all(nodes.iter().map(|node| mismatch::probe(&self.shared, *node))).await;
+        let have_all_succeeded = probes.iter().all(|probe| matches!(probe, Probe::Works));
+        let mut members = self.shared.members();
+        for (node, probe) in nodes.into_iter().zip(probes) {
+            match probe {
+                Probe::Works => members.set_mismatch(node, None),
+                Probe::Fails(mismatch) => members.set_mismatch(node, Some(mismatch)),
+                Probe::Inconclusive => {}
+            }
+        }
+        have_all_succeeded
     }
 
     /// Returns how many peers this node has rejected for a reason.

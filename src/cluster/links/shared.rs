@@ -245,6 +245,7 @@ impl LinkState {
         self.admission(|admission| admission.link_up(peer.node));
         member.version = Some(peer.version);
         member.name = Some(peer.name.clone());
+        member.mismatch = None;
         let up = LinkUp { node: peer.node, link: member.link_count, run: peer.run, name: peer.name.clone() };
         let link = Link::new(up, Version(peer.version), self);
         established.insert(peer.node, Arc::clone(&link));

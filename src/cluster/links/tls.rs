@@ -14,7 +14,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::telemetry;
+use crate::telemetry::{self, Validity};
 
 /// Why the TLS files could not be loaded.
 #[derive(Debug, thiserror::Error)]
@@ -47,6 +47,7 @@ pub struct LinkTls {
 struct Configs {
     client: Arc<ClientConfig>,
     server: Arc<ServerConfig>,
+    validity: Option<Validity>,
 }
 
 impl fmt::Debug for LinkTls {
@@ -71,6 +72,11 @@ impl LinkTls {
     pub fn read_again(&self) -> Result<(), LinkTlsError> {
         self.current.store(Arc::new(Configs::read(&self.files)?));
         Ok(())
+    }
+
+    /// Returns the validity period of the certificate in use.
+    pub(crate) fn validity(&self) -> Option<Validity> {
+        self.current.load().validity
     }
 
     pub(super) fn client(&self) -> Arc<ClientConfig> {
@@ -107,7 +113,7 @@ impl Configs {
             .with_client_auth_cert(chain.clone(), key)
             .map_err(bad_pair)?;
         telemetry::record_certificate("cluster", &chain);
-        Ok(Configs { client: Arc::new(client), server: Arc::new(server) })
+        Ok(Configs { client: Arc::new(client), server: Arc::new(server), validity: Validity::of_chain(&chain) })
     }
 }
 

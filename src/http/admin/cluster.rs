@@ -112,8 +112,8 @@ pub struct ClusterBody {
     pub shards: Vec<ShardBody>,
     /// Empty if no node has a `node.zone`.
     pub zones: Vec<ZoneBody>,
-    /// Human-readable warnings about the configuration and the ledger time of the responding node, and about a
-    /// retention lag of more than a day. They do not affect `health`.
+    /// Human-readable warnings about the configuration and the ledger time of the responding node, a retention
+    /// lag of more than a day, and certificates that expire soon. They do not affect `health`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = false)]
     pub advice: Vec<String>,

@@ -10,7 +10,7 @@ use rustls::sign::CertifiedKey;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::telemetry;
+use crate::telemetry::{self, Validity};
 
 /// An error loading the certificate or key.
 #[derive(Debug, thiserror::Error)]
@@ -48,6 +48,12 @@ impl Certificate {
     pub fn read_again(&self) -> Result<(), TlsError> {
         self.current.store(Arc::new(certified(&self.cert, &self.key)?));
         Ok(())
+    }
+
+    /// Returns the validity period of the certificate in use. The rest of the chain is ignored, because clients may have
+    /// other intermediates.
+    pub(crate) fn validity(&self) -> Option<Validity> {
+        Validity::of(self.current.load().cert.first()?)
     }
 
     /// Builds a rustls configuration that always presents the current certificate.

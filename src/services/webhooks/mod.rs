@@ -22,7 +22,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use metrics::gauge;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 use tokio::task::JoinHandle;
 use tracing::{info, warn};
 
@@ -156,6 +156,8 @@ pub struct Hooks {
     /// Wakes [`Hooks::run_maintenance`] after a local change.
     changed: Notify,
     pacer: pacer::Pacer,
+    /// See [`Hooks::undecryptable`].
+    undecryptable: watch::Sender<Vec<String>>,
 }
 
 /// A webhook and its progress.
@@ -205,6 +207,11 @@ pub fn restored_note(name: &NoteName, text: &Payload, moved_by: &[u64]) -> Optio
     Some(text_of(&hook))
 }
 
+/// Returns the name and URL of each webhook in a shard that would send. A chat URL is masked.
+pub(crate) fn destinations(shard: &FeedState) -> impl Iterator<Item = (String, String)> {
+    hooks_of(shard).filter(|(_, _, hook)| !hook.is_ended).map(|(name, _, hook)| (name.as_str()[PREFIX.len()..].to_owned(), hook.url))
+}
+
 /// Returns whether a PUT keeps the stored signing keys or chat URL.
 fn keeps_secret(stored: Option<&Hook>, spec: &WebhookSpec) -> Result<bool, HookError> {
     let stored = stored.filter(|stored| stored.format == spec.format);
@@ -227,7 +234,12 @@ impl Hooks {
     /// Creates the service. Nothing is sent unless [`Hooks::run_maintenance`] runs.
     #[must_use]
     pub fn new(parts: HooksParts) -> Arc<Hooks> {
-        Arc::new(Hooks { parts, changed: Notify::new(), pacer: pacer::Pacer::default() })
+        Arc::new(Hooks { parts, changed: Notify::new(), pacer: pacer::Pacer::default(), undecryptable: watch::Sender::default() })
+    }
+
+    /// Returns the names of the webhooks whose secrets this node cannot decrypt. Empty unless this node sends them.
+    pub(crate) fn undecryptable(&self) -> Vec<String> {
+        self.undecryptable.borrow().clone()
     }
 
     /// Returns all webhooks, sorted by name.
@@ -517,12 +529,15 @@ impl Hooks {
                 running.clear();
                 readers.reset();
                 state_gauges.update(&[]);
+                self.undecryptable.send_replace(Vec::new());
                 continue;
             }
             let Ok(home) = self.parts.read.feed_state(WEBHOOK_SHARD).await else { continue };
             readers.check(self.parts.read.as_ref()).await;
             let all: Vec<(&NoteName, u64, Hook)> = hooks_of(&home).collect();
             state_gauges.update(&all);
+            let undecryptable = all.iter().filter(|(name, _, hook)| self.keys(name, hook).is_empty());
+            self.undecryptable.send_replace(undecryptable.map(|(name, ..)| name.as_str()[PREFIX.len()..].to_owned()).collect());
             // Include ended webhooks: a later PUT resumes them with their existing secret.
             for (name, _, hook) in &all {
                 self.reseal(name, hook).await;

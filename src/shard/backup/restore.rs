@@ -161,6 +161,16 @@ pub fn restore(path: &Path, node: &NewNode<'_>, done: impl FnMut(u16)) -> Result
 /// # Errors
 /// [`RestoreError`].
 pub fn restore_input(input: Input, node: &NewNode<'_>, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
+    restore_and_inspect(input, node, |_| {}, done)
+}
+
+/// Like [`restore_input`], and passes each shard's ledger to `inspect`.
+pub(crate) fn restore_and_inspect(
+    input: Input,
+    node: &NewNode<'_>,
+    mut inspect: impl FnMut(&Ledger),
+    done: impl FnMut(u16),
+) -> Result<Summary, RestoreError> {
     // Finish an interrupted set-aside first. Otherwise the next start would finish it and move the restored data too.
     set_aside::finish(node.data_dir)?;
     let _lock = FolderLock::take(node.data_dir)?;
@@ -179,6 +189,7 @@ pub fn restore_input(input: Input, node: &NewNode<'_>, done: impl FnMut(u16)) ->
     let moved_by: Vec<u64> = (0..node.shard_count).map(|_| rng().random_range(OUTCOMES_MOVED_BY)).collect();
     let mut campaigns = NewestCampaigns::default();
     let take = |shard: ShardId, ledger: Ledger, mut section: &mut dyn Read| {
+        inspect(&ledger);
         campaigns.add(&ledger);
         let view = ledger.view().with_outcomes_moved(moved_by[usize::from(shard.0)]);
         let view = view.with_notes(|name, text| (node.new_note)(name, text, &moved_by));

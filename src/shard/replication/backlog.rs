@@ -20,6 +20,15 @@ const AWAITED_CHUNK_DURATION: Duration = CHUNK_DURATION.saturating_mul(3);
 
 type Append = AppendEntriesRequest<TypeConfig>;
 
+/// The size of a backlog. Of two sizes, the one with more purged entries is larger.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct BacklogSize {
+    /// The missing entries that are no longer in the log. The replica probably needs a snapshot for them.
+    pub purged_entries: u64,
+    /// The size of the missing entries that are still in the log.
+    pub bytes: u64,
+}
+
 /// The state of the appends to one replica.
 #[derive(Default)]
 pub struct Backlog {

@@ -20,5 +20,5 @@ pub(super) mod endpoint;
 pub(super) mod snapshot_sender;
 pub(super) mod snapshot_receiver;
 pub(super) mod in_transit;
-mod backlog;
+pub(super) mod backlog;
 mod chunk_size;

@@ -12,6 +12,7 @@ use crate::ledger::model::ids::ShardId;
 use crate::shard::error::ShardError;
 use crate::shard::group::changes::ChangeError;
 use crate::shard::group::shard_group::Owned;
+use crate::shard::replication::backlog::BacklogSize;
 use crate::shard::replication::members::Members;
 
 impl Shards {
@@ -62,6 +63,14 @@ impl Shards {
         let group = self.groups.peek(shard)?;
         let users = if group.core.machine.is_broken() { 0 } else { group.ledger.read(|ledger| ledger.counts().users) };
         group.core.members().map(|members| Members { users, ..members })
+    }
+
+    /// Measures the part of this node's log that a replica lacks if its last entry is `index`.
+    pub(crate) fn backlog_after(&self, shard: ShardId, index: u64) -> BacklogSize {
+        let Some(group) = self.groups.peek(shard) else { return BacklogSize::default() };
+        let log = &group.core.log;
+        let purged_index = log.purged().map_or(0, |purged| purged.index);
+        BacklogSize { purged_entries: purged_index.saturating_sub(index), bytes: log.bytes_after(Some(index)) }
     }
 
     /// Adds a non-voting replica. Does nothing if the node is already a member.

@@ -1,8 +1,10 @@
-//! The health verdict: lost nodes, a stalled disk, failing backups, and the votes of replaced nodes.
+//! The health verdict: lost nodes, a stalled disk, a lagging replica, failing backups, and the votes of replaced nodes.
 
 use std::cell::RefCell;
 use std::future::ready;
 
+use rand::distr::{Alphanumeric, SampleString as _};
+use rand::{SeedableRng as _, rngs::StdRng};
 use serde_json::{Value, json};
 
 use crate::disks::{Disk, Disks};
@@ -95,6 +97,62 @@ async fn stalled_node_steps_down_and_counts_towards_no_quorum() {
     api.queue(&fresh("user"), &engagement).await;
 }
 
+fn has_problem(view: &View, code: &str) -> bool {
+    view.0["health"]["problems"].as_array().expect("a list of problems").iter().any(|problem| problem["code"] == code)
+}
+
+/// Starts a cluster in which n3 is ready and has not restarted, but needs minutes to receive what it missed.
+async fn cluster_with_lagging_node() -> Cluster {
+    let plan = Plan::of(3).with_network().with("cluster.shards", "1").with("cluster.quorum_wait", "10m");
+    let cluster = Cluster::start(plan).await;
+    cluster.until_balanced().await;
+    for other in [0, 1] {
+        cluster.network().set_both(other, 2, LinkState::Cut);
+    }
+    let has_failed_over = || async { cluster.view_of(0).await.filter(|view| view.led_by("n1").len() + view.led_by("n2").len() == 1) };
+    until_with_deadline(CHANGE_DEADLINE, has_failed_over, || "n1 or n2 leads".to_owned()).await;
+    let mut rng = StdRng::seed_from_u64(1);
+    for number in 0..60 {
+        let items: Vec<Value> = (0..50)
+            .map(|item| json!({"user": format!("u{number}-{item}"), "id": "stock", "payload": Alphanumeric.sample_string(&mut rng, 4_000)}))
+            .collect();
+        cluster.member(0).admin().post("/v1/engagements", &json!({"items": items})).await.ok(200);
+    }
+    for other in [0, 1] {
+        cluster.network().set(other, 2, LinkState::Throttled(100_000));
+        cluster.network().set(2, other, LinkState::Open);
+    }
+    until_health(&cluster, "degraded", &["replicas_behind"]).await;
+    cluster
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn cluster_is_unavailable_while_its_quorum_waits_for_a_replica() {
+    let mut cluster = cluster_with_lagging_node().await;
+    let follower = usize::from(cluster.view().await.led_by("n2").is_empty());
+    cluster.member_mut(follower).kill();
+    until_all(&cluster, "an outage", |view| view.0["health"]["state"] == "unavailable" && has_problem(view, "quorum_behind")).await;
+    cluster.network().heal();
+    until_health(&cluster, "degraded", &["too_few_replicas", "metadata_at_risk", "node_unreachable"]).await;
+    cluster.admin().queue_plain(&fresh("user"), "hello").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn stopping_node_waits_for_a_lagging_voter() {
+    let mut cluster = cluster_with_lagging_node().await;
+    cluster.member(1).request_stop();
+    let is_delayed = || ready(cluster.member(1).log().contains("shutdown delayed").then_some(()));
+    until_with_deadline(CHANGE_DEADLINE, is_delayed, || "n2 delays its shutdown".to_owned()).await;
+    cluster.admin().queue_plain(&fresh("user"), "hello").await;
+
+    cluster.network().heal();
+    assert!(cluster.member_mut(1).wait_for_exit().0.success());
+    assert!(cluster.member(1).log().contains("no quorum depends on this node"), "{}", cluster.member(1).log());
+    cluster.admin().queue_plain(&fresh("user"), "hello").await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn broken_link_moves_leaders_to_the_node_that_all_reach() {
@@ -141,6 +199,18 @@ async fn nearly_full_ledger_degrades_the_cluster() {
         cluster.admin().queue(&fresh("user"), &json!({"id": "large", "payload": payload})).await;
     }
     until_health(&cluster, "degraded", &["ledger_nearly_full"]).await;
+
+    let mut items = (0..20).map(|number| json!({"id": "large", "payload": format!("{number:015000}")}));
+    let rejected = loop {
+        let path = format!("/v1/users/{}/engagements", fresh("user"));
+        let response = cluster.admin().post(&path, &items.next().expect("the ledger fills")).await;
+        if response.status != 201 {
+            break response.ok(507);
+        }
+    };
+    assert_eq!((&rejected["code"], &rejected["title"]), (&json!("buffer_full"), &json!("The shard's ledger is full")));
+    let is_logged = || ready(cluster.member(0).log().contains("the ledger is at least 75% full").then_some(()));
+    until_with_deadline(CHANGE_DEADLINE, is_logged, || "the node logs the problem".to_owned()).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -175,3 +175,27 @@ async fn store_without_checksums_gets_a_hint() {
     let output = run(&["backup", "s3://bucket/nightly.backup", "--url", &node.url()], &environment);
     assert!(output.code == 1 && output.stderr.contains("AWS_REQUEST_CHECKSUM_CALCULATION=when_required"), "{}", output.stderr);
 }
+
+#[test]
+fn named_backups_count_unless_they_are_from_another_cluster() {
+    let folder = tempfile::tempdir().expect("a temporary directory");
+    let directory = url(folder.path());
+    let node = Node::start(Settings::new());
+    let assert_newest = |file: &str| {
+        let outputs = [restore(&directory), run(&["backup", "--verify", &directory, "--json"], &[])];
+        outputs.iter().for_each(|output| assert_eq!(summary(output)["file"], file));
+        outputs.map(|output| output.stderr)
+    };
+    std::fs::write(folder.path().join("notes.txt"), "not a backup").expect("the file can be written");
+    let only = back_up(&node, &folder.path().join("first.backup"));
+    assert!(assert_newest(&only).iter().all(|stderr| !stderr.contains("warning")));
+    assert_newest(&back_up(&node, folder.path()));
+    assert_newest(&back_up(&node, &folder.path().join("engage.backup")));
+
+    let without_extension = folder.path().join("before-upgrade").display().to_string();
+    run(&["backup", &without_extension, "--url", &node.url()], &[("ENGAGE_API_KEY", ADMIN_KEY)]).succeeds();
+    let foreign = back_up(&Node::start(Settings::new()), &folder.path().join("staging.backup"));
+    for stderr in assert_newest(&without_extension) {
+        assert!(stderr.contains(&format!("skipping {foreign}")) && stderr.contains("another cluster"), "{stderr}");
+    }
+}

@@ -10,6 +10,8 @@ use tokio::net::TcpListener;
 
 use crate::support::api::Api;
 use crate::support::device::Device;
+use crate::support::host::Host;
+use crate::support::member::Member;
 use crate::support::node::{ADMIN_KEY, Node, READ_KEY, Settings};
 use crate::support::received::Received;
 use crate::support::runner::{CommandOutput, run};
@@ -198,4 +200,75 @@ async fn restored_webhook_sends_only_undelivered_outcomes() {
     let [(cursor_before, before), (cursor, outcome)] = [&in_flight, &resent].map(outcome_of);
     assert_eq!((&outcome["id"], &outcome), (&json!("on its way"), &before), "only the cursor changes");
     assert_ne!(cursor, cursor_before);
+}
+
+/// Backs up a node with a webhook, whose receiver has not accepted the node's only outcome. Returns the webhook's URL.
+async fn back_up_with_webhook(file: &Path, receiver: &TcpListener, settings: Settings) -> String {
+    let url = format!("http://{}", receiver.local_addr().expect("a bound address"));
+    let mut node = Node::start(settings);
+    let api = Api::admin(&node);
+    api.send(api.request(Method::PUT, "/v1/webhooks/crm").json(&json!({"url": format!("{url}/hidden-token")}))).await.ok(200);
+    api.queue_plain("ann", "offer").await;
+    let _unanswered = next_request(receiver).await;
+    back_up(&node, file, ADMIN_KEY).succeeds();
+    node.kill();
+    url
+}
+
+#[tokio::test]
+async fn drill_contacts_nothing_and_writes_no_backups() {
+    let (folder, scheduled) = (tempfile::tempdir().expect("a temporary directory"), tempfile::tempdir().expect("a temporary directory"));
+    let file = folder.path().join("backup");
+    let receiver = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+    let settings = Settings::new().with("cluster.secret", "the-secret-of-the-old-cluster-0123456789");
+    let url = back_up_with_webhook(&file, &receiver, settings.clone()).await;
+
+    let backup_url = format!("file://{}", scheduled.path().display());
+    let settings = settings.with("backup.url", &backup_url).with("backup.every", "1s").with("traces.otlp_url", &url);
+    let settings = settings.with("traces.sample_percent", "100").without("auth.jwt_secret").with("auth.jwks_url", &url);
+    let mut copy = Member::new("drill", settings.clone(), Host::on_loopback());
+    let settings = settings.with("node.data_dir", path_str(&copy.data_dir()));
+    let environment: Vec<(&str, &str)> = settings.environment().iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
+    let empty = run(&["serve", "--drill"], &environment);
+    assert!(empty.code == 1 && empty.stderr.contains("has no data for a drill"), "{}", empty.stderr);
+    let restored = run(&["restore", path_str(&file)], &environment);
+    restored.succeeds();
+    for part in [&format!("webhook crm at {url}\n"), &backup_url, "traces.otlp_url", "auth.jwks_url", "engage serve --drill\n"] {
+        assert!(restored.stderr.contains(part), "{part}: {}", restored.stderr);
+    }
+
+    copy.start(&["serve", "--drill"]);
+    wait::until("the copy is ready", || std::future::ready(copy.is_ready_now().then_some(()))).await;
+    copy.admin().queue_plain("bob", "traced").await;
+    let has_tried = |hook: &Value| hook["error"].as_str().is_some_and(|error| error.contains("--drill"));
+    wait::until("the webhook's sender has tried", || async { Some(copy.admin().get("/v1/webhooks/crm").await.ok(200)).filter(has_tried) })
+        .await;
+    assert_eq!(copy.admin().get("/v1/cluster").await.ok(200)["health"]["state"], "healthy", "a failing webhook is no problem");
+    // A stopping node exports its remaining spans.
+    copy.request_stop();
+    assert!(copy.wait_for_exit().0.success());
+    let contact = receiver.into_std().expect("a listener").accept().map(drop).map_err(|error| error.kind());
+    assert_eq!(contact, Err(std::io::ErrorKind::WouldBlock));
+    assert_eq!(std::fs::read_dir(scheduled.path()).expect("a directory").count(), 0);
+}
+
+#[tokio::test]
+async fn restore_with_the_wrong_cluster_secret_degrades_the_verdict() {
+    let folder = tempfile::tempdir().expect("a temporary directory");
+    let file = folder.path().join("backup");
+    let receiver = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+    back_up_with_webhook(&file, &receiver, Settings::new().with("cluster.secret", "the-secret-of-the-old-cluster-0123456789")).await;
+    let mut copy =
+        Member::new("n1", Settings::new().with("cluster.secret", "the-secret-of-the-new-cluster-0123456789"), Host::on_loopback());
+    restore(&file, &copy.data_dir()).succeeds();
+    copy.start(&["serve"]);
+    wait::until("the copy is ready", || std::future::ready(copy.is_ready_now().then_some(()))).await;
+
+    let api = copy.admin();
+    let health_in =
+        async |state: &str| Some(api.get("/v1/cluster").await.ok(200)["health"].take()).filter(|health| health["state"] == state);
+    let problem = wait::until("the verdict is degraded", || health_in("degraded")).await["problems"][0].take();
+    assert!(problem["code"] == "webhook_undecryptable" && problem["detail"].to_string().contains("webhook crm"), "{problem}");
+    api.delete("/v1/webhooks/crm").await;
+    wait::until("the verdict is healthy", || health_in("healthy")).await;
 }
