@@ -117,11 +117,13 @@ fn other_scheme(cause: &str) -> Option<&'static str> {
 fn distrust(cause: &str) -> Option<String> {
     const CERTIFICATE_ERROR_PREFIX: &str = "invalid peer certificate: ";
     const TRUST: &str = "set SSL_CERT_FILE to a file of trusted certificates";
-    const NOT_A_CA: &str = "create a self-signed certificate with `openssl req -x509 -addext basicConstraints=critical,CA:FALSE …`";
-    const PLAIN: [(&str, &str, &str); 4] = [
+    const NOT_A_CA: &str = "create a self-signed certificate with `openssl req -x509 -addext basicConstraints=critical,CA:FALSE \
+        -addext subjectAltName=DNS:<host>,IP:<address> …`, and set SSL_CERT_FILE to it";
+    const PLAIN: [(&str, &str, &str); 5] = [
+        ("badsignature", "no authority that this machine trusts has signed it", TRUST),
         ("unknownissuer", "the issuer is not trusted on this machine", TRUST),
         ("causedasendentity", "it is a CA certificate, not a server certificate", NOT_A_CA),
-        (OTHER_NAME, "host name mismatch", "use --url https://<a name in the certificate>:<port>"),
+        (OTHER_NAME, "host name mismatch", "use --url https://<a name in the certificate>:<port>; only its subjectAltName counts"),
         ("expired", "it has expired", "replace the file at http.tls_cert, which the node reloads automatically"),
     ];
     let cause = cause.to_lowercase();

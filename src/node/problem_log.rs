@@ -49,8 +49,8 @@ impl ProblemLog {
                 problems.iter().filter(|problem| problem.code == code).map(|problem| problem.detail.clone()).collect();
             match self.line_for(code, &details, now) {
                 Line::None => {}
-                Line::Problem => details.iter().for_each(|detail| warn!(code, detail, "this node has a problem")),
-                Line::Ended => info!(code, "a problem of this node has ended"),
+                Line::Problem => details.iter().for_each(|detail| warn!(code, detail, "this node needs attention")),
+                Line::Ended => info!(code, "a condition that needed attention has ended"),
             }
         }
     }

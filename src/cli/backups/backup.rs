@@ -65,6 +65,9 @@ impl Backup {
 
     async fn back_up(&self, path: &Path) -> anyhow::Result<()> {
         let argument = BackupArgument::parse(path)?;
+        if path.is_dir() {
+            bail!("{} is a directory; hint: name a file in it, or pass its file:/// URL to get a generated name", path.display());
+        }
         if let BackupArgument::Single(file) = &argument
             && (path.exists() || file.is_file().await?)
         {

@@ -1,5 +1,6 @@
 //! `engage backup --list` and `engage backup --verify`: inspect stored backups. Neither needs a running node.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use anyhow::Context as _;
@@ -42,6 +43,13 @@ impl Backup {
         let file = match Source::find(argument).await? {
             Source::Single(file) => file,
             Source::Directory { directory, backups } => {
+                let clusters: BTreeSet<&str> = backups.iter().map(|backup| backup.cluster_id.as_str()).collect();
+                if clusters.len() > 1 {
+                    output::note(format_args!(
+                        "warning: {directory} holds backups of {} clusters, and only the newest backup is verified; hint: check its cluster below, or name one file",
+                        clusters.len()
+                    ));
+                }
                 let newest = backups.into_iter().next();
                 newest.with_context(|| format!("no backup found in {directory}; hint: check the URL, or name one file"))?.file
             }

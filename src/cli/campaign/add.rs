@@ -18,6 +18,8 @@ use crate::config::Span;
 pub(super) const BATCH_USERS_MAX: usize = 10_000;
 /// How long to retry an unavailable node while adding users.
 const RETRY_TIMEOUT: Span = Span::from_secs(60);
+/// A full ledger rejects all further users with the same message, which is printed only this often.
+const SHOWN_WITHOUT_ROOM_MAX: u64 = 20;
 
 #[derive(Debug, Args)]
 pub(super) struct Add {
@@ -47,6 +49,7 @@ impl Add {
         }
         let api = self.target.api(Permission::ManageCampaigns)?;
         let (mut listed, mut known, mut rejected) = (0, 0, 0);
+        let mut without_room = 0;
         for part in users.chunks(BATCH_USERS_MAX) {
             let results = match with_retries(async || api.list_people(&self.id, part).await).await {
                 Err(error) if listed + known > 0 => {
@@ -62,10 +65,17 @@ impl Add {
                     "duplicate" => known += 1,
                     _ => {
                         rejected += 1;
-                        output::note(format_args!("cannot add {user:?}: {}", item.detail.unwrap_or_default()));
+                        let is_full = item.code.as_deref() == Some("buffer_full");
+                        without_room += u64::from(is_full);
+                        if !is_full || without_room <= SHOWN_WITHOUT_ROOM_MAX {
+                            output::note(format_args!("cannot add {user:?}: {}", item.detail.unwrap_or_default()));
+                        }
                     }
                 }
             }
+        }
+        if without_room > SHOWN_WITHOUT_ROOM_MAX {
+            output::note(format_args!("and {} more who reached such a limit", without_room - SHOWN_WITHOUT_ROOM_MAX));
         }
         output::ignore_broken_pipe(output::data(format!(
             "{} added to {}, {known} already listed",
@@ -73,7 +83,9 @@ impl Add {
             self.id
         )))?;
         if rejected > 0 {
-            Err(anyhow::anyhow!("{rejected} could not be added; hint: run the command again, users who were added stay listed"))
+            Err(anyhow::anyhow!(
+                "{rejected} could not be added; hint: fix the cause and run the command again, users who were added stay listed"
+            ))
         } else {
             Ok(())
         }

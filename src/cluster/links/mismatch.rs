@@ -6,6 +6,8 @@
 
 use std::io::{self, ErrorKind};
 
+use rustls::{AlertDescription, CertificateError};
+
 use super::config::LinkSecret;
 use super::handshake::HandshakeError;
 use super::joiner::{JoinerConfig, JoinerError, test_handshake};
@@ -28,6 +30,10 @@ pub(crate) enum Mismatch {
         "TLS failed ({0}); hint: on every node, cluster.tls_ca must have the authorities of all nodes' certificates, which must be valid"
     )]
     Certificate(String),
+    #[error("the peer is running, but its certificate has expired; hint: replace the file at its cluster.tls_cert")]
+    PeerExpired,
+    #[error("the peer rejects this node's certificate as expired; hint: replace the file at cluster.tls_cert")]
+    OwnExpired,
     #[error(
         "the nodes have no cluster secret in common; hint: keep the old secret in cluster.secret_file until every node has the new one"
     )]
@@ -55,14 +61,15 @@ impl Mismatch {
     }
 
     pub(super) fn of_certificate(error: &io::Error) -> Option<Mismatch> {
-        let cause = match error.get_ref()?.downcast_ref::<rustls::Error>()? {
+        Some(match error.get_ref()?.downcast_ref::<rustls::Error>()? {
+            rustls::Error::InvalidCertificate(CertificateError::ExpiredContext { .. }) => Mismatch::PeerExpired,
+            rustls::Error::AlertReceived(AlertDescription::CertificateExpired) => Mismatch::OwnExpired,
             // The library's text has the current time, so each attempt would look like a new problem.
-            rustls::Error::InvalidCertificate(rustls::CertificateError::ExpiredContext { .. }) => {
-                "the peer's certificate has expired".to_owned()
+            rustls::Error::InvalidCertificate(CertificateError::NotValidYetContext { .. }) => {
+                Mismatch::Certificate("the peer's certificate is not valid yet".to_owned())
             }
-            other => other.to_string(),
-        };
-        Some(Mismatch::Certificate(cause))
+            other => Mismatch::Certificate(other.to_string()),
+        })
     }
 }
 

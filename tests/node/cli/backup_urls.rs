@@ -117,6 +117,7 @@ fn restore_chooses_the_newest_good_backup_of_a_single_cluster() {
     let foreign = back_up(&Node::start(Settings::new()), &directory);
     let ambiguous = restore(&url(&directory));
     assert!(ambiguous.code == 1 && ambiguous.stderr.contains("2 clusters") && ambiguous.stderr.contains(&foreign), "{}", ambiguous.stderr);
+    assert!(run(&["backup", "--verify", &url(&directory)], &[]).stderr.contains("holds backups of 2 clusters"));
     assert_eq!(summary(&restore(&url(Path::new(&good))))["file"], good);
 }
 

@@ -46,7 +46,7 @@ use crate::http::state::Api;
 
 /// Limit on users that one request adds concurrently. Each occupies a slot in the queues of the user and the shard.
 const IN_FLIGHT_MAX: usize = 512;
-const LIST_FULL: &str = "the user is on too many lists, or the rest of the shard's ledger is reserved for deliveries; \
+const LIST_FULL: &str = "the rest of the shard's ledger is reserved for deliveries, or the user is on too many lists; \
     hint: end or archive campaigns, or raise limits.ledger_bytes_per_shard";
 
 /// Results of adding users to a campaign, in request order.
