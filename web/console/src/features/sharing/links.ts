@@ -1,10 +1,9 @@
 // Creates personal links, and writes them as CSV for a mail merge.
 
-import Papa from "papaparse";
 import { api, bodyOf } from "@/api/client";
-import { escapeAfterCommas, escapeText } from "@/features/results/export/escape";
 import { addressOf, type Lookup } from "@/features/targeting/list/lookup";
 import type { UserList } from "@/features/targeting/list/parse";
+import { toCsv } from "@/lib/csv";
 
 const BATCH_SIZE = 10_000;
 export const LINK_COLUMN = "survey_link";
@@ -57,15 +56,11 @@ export function toMailMerge(
   ];
   // A list with semicolons comes from a spreadsheet that also expects them.
   const delimiter = layout.separator === ";" ? ";" : ",";
-  const protect = (cell: string, index: number, row: string[]): string => {
-    // A spreadsheet that does not split at commas joins the first cells, up to a semicolon or a line break.
-    const canStartFormula = index === 0 && row.some((other) => /[;\r\n]/.test(other));
-    if (SIGNED_NUMBER.test(cell) && !canStartFormula) return cell;
-    return delimiter === ";" ? escapeAfterCommas(escapeText(cell), false) : escapeText(cell);
-  };
-  const format = { delimiter, quotes: (cell: string) => /[,;]/.test(cell) };
-  return `\ufeff${Papa.unparse(
-    table.map((row) => row.map(protect)),
-    format,
-  )}\r\n`;
+  return `\ufeff${toCsv(table, { delimiter, isSignedNumber })}\r\n`;
+}
+
+function isSignedNumber(cell: string, column: number, row: string[]): boolean {
+  // A spreadsheet that does not split at commas joins the first cells, up to a semicolon or a line break.
+  const canStartFormula = column === 0 && row.some((other) => /[;\r\n]/.test(other));
+  return SIGNED_NUMBER.test(cell) && !canStartFormula;
 }

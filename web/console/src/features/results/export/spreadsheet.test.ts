@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { questionsOf } from "../questions/model";
-import { toSpreadsheet } from "./spreadsheet";
+import { type SheetOptions, toSpreadsheet } from "./spreadsheet";
 
 const pick = { id: "pick", type: "one", title: "Pick", choices: [{ id: "a", text: "=A1,+B1" }] };
 const questions = questionsOf({
@@ -55,4 +55,34 @@ test("a tour's spreadsheet has a column for each stop", async () => {
   expect(await file.text()).toContain(
     "1. A,2. B,Status\r\nann,0,,Target missing,completed\r\nbob,0,Seen,,shown\r\neve,0,,,shown",
   );
+});
+
+async function inWords(rows: string[], options: Partial<SheetOptions>): Promise<string[]> {
+  const response = new Response([...rows, ""].join("\r\n"), { headers: { "content-type": "text/csv" } });
+  const file = await toSpreadsheet(response, { questions: [], stops: [], isInWords: true, ...options }, () => {});
+  return (await file.text()).trim().split("\r\n");
+}
+
+test.each([
+  "{not finished",
+  '"{""$stops"":[{""toString"":0}]}"',
+  '"{""$stops"":[[""seen""]]}"',
+  '"{""$stops"":""seen""}"',
+  '"{""$stops"":[""constructor""]}"',
+])("a tour's response with the data %s has no stops", async (cell) => {
+  const lines = await inWords(["User,Time,Answer,Status", `eve,0,${cell},shown`], { stops: ["A"], locale: "en" });
+  expect(lines[1]).toBe("eve,0,,shown");
+});
+
+test("a stop's title is no formula", async () => {
+  const lines = await inWords(["User,Time,Answer"], { stops: ["Sum;=1+1"], locale: "en" });
+  expect(lines).toEqual([`User,Time,"1. Sum;'=1+1"`]);
+});
+
+test.each([
+  ["en", "'-1,-3.5,-1e-7,'=1"],
+  ["de", `'-1;"-3,5";-1e-7;'=1`],
+])("negative numbers and the node's escapes stay as they are in %s", async (locale, expected) => {
+  const lines = await inWords(["User,Size,a,b", "'-1,-3.5,-1e-7,'=1"], { questions, locale });
+  expect(lines[1]).toBe(expected);
 });

@@ -2,9 +2,9 @@
 // Only the page stays last.
 
 import Papa from "papaparse";
+import { escapeText, toCsv } from "@/lib/csv";
 import { fieldsOf, formatAnswer, own, PAGE, type ResultQuestion } from "../questions/model";
 import { STOP_LABELS, STOPS } from "../tour/stops";
-import { escapeAfterCommas, escapeText } from "./escape";
 
 export interface SheetOptions {
   questions: ResultQuestion[];
@@ -19,6 +19,7 @@ export interface SheetOptions {
 const BYTE_ORDER_MARK = "\ufeff";
 const NEWLINE = "\r\n";
 const DECIMAL = /^-?\d*\.\d+(?:e[+-]?\d+)?$/i;
+const NEGATIVE_NUMBER = /^-(?:\d+[.,]?\d*|[.,]\d+)(?:e[+-]?\d+)?$/i;
 /** The node and the console append these to the titles of removed questions, and to repeated titles. */
 const TITLE_SUFFIX = /(?: \((?:removed|(?:question|revision|variant) [^()]+)\))+$/;
 /** The node replaces a placeholder in a title with its fallback. */
@@ -56,6 +57,16 @@ async function* readRows(response: Response, onProgress: (bytes: number) => void
   if (text !== "") throw new Error("the last row is incomplete");
 }
 
+/** Returns the fields of the data in a cell. A client can send any data, including text that only looks like JSON. */
+function parseFields(cell: string): Record<string, unknown> {
+  if (!cell.startsWith("{")) return {};
+  try {
+    return fieldsOf(JSON.parse(cell));
+  } catch {
+    return {};
+  }
+}
+
 /** Returns the index of a question's column, or -1. Only an export of responses has such columns. */
 function columnOf({ key }: ResultQuestion, header: string[]): number {
   if (!header.includes("attributes")) return -1;
@@ -64,7 +75,7 @@ function columnOf({ key }: ResultQuestion, header: string[]): number {
 }
 
 function extendHeader(header: string[], { questions, stops }: SheetOptions): string[] {
-  const texts = questions.filter((question) => "choices" in question).map(({ key }) => escapeText(`${key} in words`));
+  const texts = questions.filter((question) => "choices" in question).map(({ key }) => `${key} in words`);
   return [...header, "time (UTC)", ...texts, ...(stops.length > 0 ? ["last finished stop"] : [])];
 }
 
@@ -75,7 +86,7 @@ function extendRow(
   hasDecimalComma: boolean,
 ): string[] {
   const cell = (name: string): string => row[header.indexOf(name)] ?? "";
-  const data = questions.length > 0 && cell("data").startsWith("{") ? fieldsOf(JSON.parse(cell("data"))) : {};
+  const data = questions.length > 0 ? parseFields(cell("data")) : {};
   const cells = [...row, cell("at") && new Date(Number(cell("at"))).toISOString().slice(0, 19).replace("T", " ")];
   for (const question of questions) {
     const index = columnOf(question, header);
@@ -86,19 +97,20 @@ function extendRow(
     if (!("choices" in question)) continue;
     // Unlike `data`, the question's column follows moved buttons and reused IDs.
     const answers = value === undefined ? data : { ...data, [question.id]: value.split(", ") };
-    cells.push(escapeText(formatAnswer(question, answers)));
+    cells.push(formatAnswer(question, answers));
   }
-  if (stops.length > 0) cells.push(escapeText(stops[Number(cell("step")) - 1] ?? ""));
+  if (stops.length > 0) cells.push(stops[Number(cell("step")) - 1] ?? "");
   return cells;
 }
 
 /** Replaces the JSON in the answer column of a tour with one column per stop. */
 function spreadStops(row: string[], isHeader: boolean, titles: string[]): string[] {
-  const answer = row[ANSWER_COLUMN] ?? "";
-  const stops = [answer.startsWith("{") ? fieldsOf(JSON.parse(answer))[STOPS] : []].flat();
-  const cells = titles.map((title, index) =>
-    isHeader ? `${index + 1}. ${title}` : (own(STOP_LABELS, String(stops[index])) ?? ""),
-  );
+  const stops = parseFields(row[ANSWER_COLUMN] ?? "")[STOPS];
+  const cells = titles.map((title, index) => {
+    if (isHeader) return `${index + 1}. ${title}`;
+    const stop: unknown = Array.isArray(stops) ? stops[index] : undefined;
+    return typeof stop === "string" ? (own(STOP_LABELS, stop) ?? "") : "";
+  });
   return row.toSpliced(ANSWER_COLUMN, 1, ...cells);
 }
 
@@ -115,6 +127,9 @@ function findNumberColumns(header: string[], { questions }: SheetOptions): boole
   });
 }
 
+const findJsonColumns = (header: string[]): number[] =>
+  header.flatMap((name, index) => (JSON_COLUMNS.includes(name) ? index : []));
+
 /** Converts an export while it downloads. Fails if the stream is aborted, so that no partial file is saved. */
 export async function toSpreadsheet(
   response: Response,
@@ -123,7 +138,7 @@ export async function toSpreadsheet(
 ): Promise<Blob> {
   // Excel expects semicolons wherever numbers have a decimal comma.
   const hasDecimalComma = (0.5).toLocaleString(options.locale).includes(",");
-  const format = { delimiter: hasDecimalComma ? ";" : ",", quotes: (cell: string) => /[,;]/.test(cell) };
+  const delimiter = hasDecimalComma ? ";" : ",";
   const parts: BlobPart[] = [BYTE_ORDER_MARK];
   let header: string[] | undefined;
   let isNumber: boolean[] | undefined;
@@ -133,20 +148,19 @@ export async function toSpreadsheet(
       const words = options.stops.length > 0 ? spreadStops(row, row === header, options.stops) : row;
       if (!hasDecimalComma) return words;
       isNumber ??= findNumberColumns(header, options);
-      return words.map((cell, index) =>
-        isNumber?.[index] && DECIMAL.test(cell) ? cell.replace(".", ",") : escapeAfterCommas(cell, false),
-      );
+      return words.map((cell, index) => (isNumber?.[index] && DECIMAL.test(cell) ? cell.replace(".", ",") : cell));
     }
     const cells = row === header ? extendHeader(row, options) : extendRow(row, header, options, hasDecimalComma);
-    const escaped = hasDecimalComma
-      ? cells.map((cell, index) => escapeAfterCommas(cell, JSON_COLUMNS.includes(header?.[index] ?? "")))
-      : cells;
-    if (header.at(-1) === PAGE) escaped.push(...escaped.splice(header.length - 1, 1));
-    return escaped;
+    if (header.at(-1) === PAGE) cells.push(...cells.splice(header.length - 1, 1));
+    return cells;
   }
   for await (const rows of readRows(response, onProgress)) {
+    if (rows.length === 0) continue;
+    const converted = rows.map(convert);
+    const jsonColumns = header && !options.isInWords ? findJsonColumns(header) : [];
+    const csv = toCsv(converted, { delimiter, jsonColumns, isSignedNumber: (cell) => NEGATIVE_NUMBER.test(cell) });
     // The browser can move blobs to disk, but keeps strings in memory.
-    if (rows.length > 0) parts.push(new Blob([Papa.unparse(rows.map(convert), format), NEWLINE]));
+    parts.push(new Blob([csv, NEWLINE]));
   }
   return new Blob(parts, { type: "text/csv" });
 }

@@ -1,5 +1,5 @@
-import Papa from "papaparse";
 import type { ReactNode } from "react";
+import { toCsv } from "@/lib/csv";
 import { saveFile } from "@/lib/files";
 import { plural } from "@/lib/format";
 import { Button } from "@/ui/Button";
@@ -14,7 +14,7 @@ export function Unmatched({ lookup }: { lookup?: Lookup }): ReactNode {
   const rows = lookup?.unmatched ?? [];
   if (rows.length === 0) return null;
   function download(): void {
-    const csv = Papa.unparse(rows, { escapeFormulae: true, quotes: true });
+    const csv = toCsv([["entry", "reason"], ...rows.map(({ entry, reason }) => [entry, reason])], { quotesAll: true });
     saveFile("unmatched.csv", new Blob([csv], { type: "text/csv" }));
   }
   return (

@@ -1,5 +1,5 @@
-import Papa from "papaparse";
 import type { ReactNode } from "react";
+import { toCsv } from "@/lib/csv";
 import { saveFile } from "@/lib/files";
 import { Button } from "@/ui/Button";
 import { Notice, Warnings } from "@/ui/Notice";
@@ -29,10 +29,8 @@ export function UploadResult(props: UploadResultProps): ReactNode {
 
 export function Failures({ failed }: { failed: Failure[] }): ReactNode {
   function download(): void {
-    saveFile(
-      "errors.csv",
-      new Blob([Papa.unparse(failed, { escapeFormulae: true, quotes: true })], { type: "text/csv" }),
-    );
+    const csv = toCsv([["user", "reason"], ...failed.map(({ user, reason }) => [user, reason])], { quotesAll: true });
+    saveFile("errors.csv", new Blob([csv], { type: "text/csv" }));
   }
   if (failed.length === 0) return null;
   return (
