@@ -92,6 +92,17 @@ test("a printed report has its filters and charts, but no controls or names", as
   assert.equal(await styleOf(".card", "backgroundColor"), "rgb(255, 255, 255)");
 });
 
+test("a printed report leads with the answers, and has no empty card", async (t) => {
+  const page = await open(t, "nps?split=company");
+  await expectText(page.locator("body"), /Comparison.* Please call me.* ann@home\.example/);
+  await page.emulateMedia({ media: "print" });
+  const titles = await page
+    .getByRole("heading", { level: 2 })
+    .evaluateAll((all) => all.sort((a, b) => a.getBoundingClientRect().top - b.getBoundingClientRect().top).map((h) => h.innerText));
+  assert.deepEqual(titles, ["1. Recommend us?", "2. Was it easy?", "Comments", "Trend", "Funnel", "Comparison"]);
+  await expectText(region(page, "Comments"), "Question: Why?");
+});
+
 test("a viewer downloads the detractors with their names and addresses", async (t) => {
   const page = await open(t, "nps", { key: READ_KEY });
   await link(page, "Detractors").click();
@@ -125,4 +136,30 @@ test("results split and filter by a property of the triggering event", async (t)
   await addFilter(page, "agent (event)", "Is", "Lee");
   await link(page, "Responses").click();
   await expectText(region(page, "Responses"), /1–1 of 1.* cy .* agent \(event\): Lee/);
+});
+
+test("long event values leave every number in view, on screen and on paper", async (t) => {
+  await putCampaign(node.api, "pages", { kind: "survey", questions: [NPS] }, { trigger: { event: "left" }, record: ["$event.url"] });
+  for (const user of ["dee", "eve", "fay"]) {
+    const url = `https://app.example/${"W".repeat(900)}${user}`;
+    await node.api.call("POST", `/v1/users/${user}/events`, { body: { event: "left", properties: { url } } });
+    await people.answer(user, "pages", 1, { nps: 10 });
+  }
+  const page = await open(t, "pages?split=$event.url&view=table");
+  await expectText(region(page, "Comparison"), /Wfay \+100/);
+  await expectText(region(page, "Trend"), /W…W+fay/);
+  const overflows = () => page.locator(".table").evaluateAll((all) => all.map((table) => table.scrollWidth > table.clientWidth));
+  assert.deepEqual(await overflows(), [false, false]);
+  await page.setViewportSize({ width: 688, height: 1000 });
+  await page.emulateMedia({ media: "print" });
+  assert.deepEqual(await overflows(), [false, false]);
+});
+
+test("a tour's two percentages per stop say what they count", async (t) => {
+  await putCampaign(node.api, "shares", { kind: "tour", record_stops: true, stops: [{ title: "A" }, { title: "B" }] }, { audience: "listed" });
+  await node.api.call("POST", "/v1/campaigns/shares/users", { body: { users: ["gus"] } });
+  await people.answer("gus", "shares", 1, { $stops: ["seen", "seen"] });
+  const page = await open(t, "shares");
+  await expectText(region(page, "Stops"), /users with recorded stops\. Seen includes those who left.* 2\. B 1 \(100%\)/);
+  await expectText(region(page, "Funnel"), /users who finished it, as a share of all whom the tour reached.* 2\. B 0 0%/);
 });

@@ -53,6 +53,14 @@ export function formatList(items: readonly string[], conjunction: "and" | "or" =
   return new Intl.ListFormat("en-GB", { type: conjunction === "or" ? "disjunction" : "conjunction" }).format(shown);
 }
 
+/** Replaces the middle of a text that has more than `max` characters with `…`. */
+export function shorten(text: string, max: number): string {
+  const characters = [...text];
+  if (characters.length <= max) return text;
+  const half = Math.floor((max - 1) / 2);
+  return [...characters.slice(0, half), "…", ...characters.slice(-half)].join("");
+}
+
 /** `1 node`, `3 nodes` */
 export function plural(count: number, one: string, many = `${one}s`): string {
   return `${formatNumber(count)} ${count === 1 ? one : many}`;

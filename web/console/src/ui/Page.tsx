@@ -24,11 +24,13 @@ export function Page({ title, description, actions, children }: SectionProps): R
   );
 }
 
+type CardProps = SectionProps & { className?: string };
+
 /** A region with an `h2`. Its title must be unique on the page. */
-export function Card({ title, description, actions, children }: SectionProps): ReactNode {
+export function Card({ title, description, actions, className, children }: CardProps): ReactNode {
   const id = useId();
   return (
-    <section className="card stack" aria-labelledby={id}>
+    <section className={className ? `card stack ${className}` : "card stack"} aria-labelledby={id}>
       <Heading description={description} actions={actions}>
         <h2 id={id}>{title}</h2>
       </Heading>

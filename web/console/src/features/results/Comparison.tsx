@@ -1,7 +1,7 @@
 import type { ReactNode } from "react";
 import { useSearchParams } from "react-router";
 import type { Campaign } from "@/api/types";
-import { formatNumber, plural } from "@/lib/format";
+import { formatNumber, plural, shorten } from "@/lib/format";
 import { CardTable } from "@/ui/CardTable";
 import { Badge } from "@/ui/Notice";
 import { Card, Loaded } from "@/ui/Page";
@@ -25,6 +25,8 @@ import { countsOf, type Group } from "./questions/view";
 
 /** The largest `top` that the node accepts. */
 const GROUPS_MAX = 500;
+/** A client can send a very long value. The group's responses show all of it. */
+const VALUE_LENGTH_MAX = 200;
 
 function GroupLink({
   by,
@@ -39,7 +41,7 @@ function GroupLink({
   const filter: Filter = value == null ? [name, "unset", ""] : [name, "is", value];
   return (
     <ResponsesLink filter={filter}>
-      <bdi>{valueLabel(value, by, questions)}</bdi>
+      <bdi className="result-value">{shorten(valueLabel(value, by, questions), VALUE_LENGTH_MAX)}</bdi>
     </ResponsesLink>
   );
 }

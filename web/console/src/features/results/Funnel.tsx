@@ -42,11 +42,8 @@ export function Funnel(props: FunnelProps): ReactNode {
     <Loaded query={summary}>{(data) => <ResponseRows {...props} data={data} />}</Loaded>
   );
   const hasOnlyResponses = isFiltered && responseRows;
-  const start: Bar[] = [
-    { label: "Reached", count: totals.offered },
-    { label: "Shown", count: totals.shown },
-    ...(responseRows ? [] : stepBars(campaign)),
-  ];
+  const steps = responseRows ? [] : stepBars(campaign);
+  const start: Bar[] = [{ label: "Reached", count: totals.offered }, { label: "Shown", count: totals.shown }, ...steps];
   const states = {
     "Not reached yet": totals.waiting,
     "Not finished yet": totals.open,
@@ -61,6 +58,9 @@ export function Funnel(props: FunnelProps): ReactNode {
     : `Of ${formatNumber(totals.offered)} reached${isFiltered ? " · not filtered" : ""}`;
   return (
     <Card title="Funnel" actions={basis && <Badge>{basis}</Badge>}>
+      {kind === "tour" && steps.length > 0 && (
+        <p className="muted">Each stop counts the users who finished it, as a share of all whom the tour reached.</p>
+      )}
       {hasOnlyResponses ? (
         responseRows
       ) : (

@@ -81,11 +81,13 @@ function ResponseResults(data: ResponseData): ReactNode {
       {buttons && Boolean(campaign.variants?.length) && (
         <VariantClicks {...{ campaign, buttons, isFiltered, hasRemoved }} />
       )}
-      <div className="result-overview">
-        <Trend {...shared} attributes={attributes} />
-        <Funnel campaign={counted} {...{ questions, summary, isFiltered }} />
+      <div className="stack result-analysis">
+        <div className="result-overview">
+          <Trend {...shared} attributes={attributes} />
+          <Funnel campaign={counted} {...{ questions, summary, isFiltered }} />
+        </div>
+        <Comparison {...shared} />
       </div>
-      <Comparison {...shared} />
       <Comments {...data} />
       <div className="columns result-questions">
         {summary.data &&

@@ -144,7 +144,7 @@ function CompareLink({ campaign }: { campaign: Campaign }): ReactNode {
   const next = new URLSearchParams(params);
   next.set("range", `${days}d`);
   return (
-    <p>
+    <p className="screen-only">
       <Link to={`?${next}`}>Compare the last {days} days</Link>
     </p>
   );

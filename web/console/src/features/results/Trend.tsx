@@ -1,6 +1,6 @@
 import type { ReactNode } from "react";
 import type { Campaign } from "@/api/types";
-import { formatNumber } from "@/lib/format";
+import { formatNumber, shorten } from "@/lib/format";
 import { Segmented, Select } from "@/ui/Field";
 import { LineChart, SERIES_MAX } from "@/ui/LineChart";
 import { Card, Loaded } from "@/ui/Page";
@@ -29,6 +29,8 @@ import type { Group } from "./questions/view";
 
 /** A split with more groups than this opens as a table. */
 const LINES_MAX = 6;
+/** A longer value of a split would crowd the table's header and the legend. */
+const SERIES_NAME_MAX = 60;
 
 interface TrendProps {
   campaign: Campaign;
@@ -122,7 +124,7 @@ function Plot({ summary: { groups, omitted }, questions, interval, span, by, met
     .sort(
       (a, b) => Number(a == null) - Number(b == null) || String(a).localeCompare(String(b), "en", { numeric: true }),
     );
-  const series = by ? shown.map((value) => valueLabel(value, by, questions)) : [metric.label];
+  const series = by ? shown.map((value) => shorten(valueLabel(value, by, questions), SERIES_NAME_MAX)) : [metric.label];
   const rows = trendRows(groups, shown, interval, span);
   const current = rows.find(({ period }) => period === periodOf(Date.now(), interval));
   const notes = [

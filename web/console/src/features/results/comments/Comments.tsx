@@ -91,9 +91,11 @@ function CommentsCard({ data, fields }: { data: ResponseData; fields: CommentFie
   return (
     <Card
       title="Comments"
+      className={periods.data && total === 0 ? "screen-only" : "result-comments"}
       description={total > 0 && `${plural(total, "response has", "responses have")} a comment`}
       actions={canEdit && <Button onClick={() => setDialog({ keyword: "" })}>Edit topics</Button>}
     >
+      {fields.length === 1 && <p className="print-only user-text">Question: {fields[0]?.title}</p>}
       <Loaded query={periods}>{renderBody}</Loaded>
       {dialog && stored.data && <TopicsDialog stored={stored.data} {...dialog} onClose={() => setDialog(null)} />}
     </Card>

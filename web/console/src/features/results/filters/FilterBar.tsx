@@ -92,7 +92,7 @@ export function PrintedFilters({ filters, subjects }: { filters: Filters; subjec
         <strong>Date range:</strong> {describeDays(filters.days)}
       </p>
       {filters.conditions.map((filter) => (
-        <p key={JSON.stringify(filter)}>
+        <p key={JSON.stringify(filter)} className="user-text">
           <strong>Filter:</strong> {describeFilter(filter, subjects).join(" · ")}
         </p>
       ))}

@@ -17,8 +17,11 @@ export function QuestionCard({ question, summary, latest, shown }: QuestionCardP
   const counts = countsOf(summary.groups[0], question);
   const skipped = own(summary.progress, question.key)?.skipped;
   const answers = latest.map(({ data }) => fieldsOf(data));
+  // Comments are printed in their own card, contact details are never printed, and the funnel has every count.
+  const isEmptyOnPaper = counts.count === 0 || (question.type === "text" && !question.isNumber);
   return (
     <Card
+      className={isEmptyOnPaper ? "screen-only" : undefined}
       title={numberedTitle(question)}
       description={
         plural(counts.count, question.type === "buttons" ? "click" : "answer") +

@@ -20,11 +20,10 @@ export function textView({ key, isNumber }: FreeText): QuestionView {
     render: (_, { latest }) => {
       const answers = latest.map((data) => own(data, key));
       const valid = answers.filter((answer) => typeof answer === "string" || (isNumber && typeof answer === "number"));
-      // Only numbers are printed, because the other quotes are contact details.
       return (
         <>
           {[...new Set(valid.map(String))].slice(0, QUOTES_MAX).map((text) => (
-            <blockquote key={text} className={`result-quote user-text ${isNumber ? "" : "screen-only"}`}>
+            <blockquote key={text} className="result-quote user-text">
               {text}
             </blockquote>
           ))}

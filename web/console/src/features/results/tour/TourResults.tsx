@@ -41,7 +41,11 @@ export function TourResults({ campaign, filters, summary, attributes }: Response
           </Stat>
         ))}
       </div>
-      <Card title="Stops" actions={tour && <Badge>Of {plural(tour.users, "user")}</Badge>}>
+      <Card
+        title="Stops"
+        description="Percentages are shares of the users with recorded stops. Seen includes those who left at the stop."
+        actions={tour && <Badge>Of {plural(tour.users, "user")}</Badge>}
+      >
         <Loaded query={summary}>{() => tour && <StopTable tour={tour} titles={titles} />}</Loaded>
       </Card>
       <Trend {...chart} attributes={attributes} />
