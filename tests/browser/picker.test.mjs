@@ -227,6 +227,129 @@ test("selectors leave out the author's data, and prefer a label to a position", 
   assert.deepEqual(result, { selector: "#menu > li:nth-of-type(2) > button", target: "#menu button", label: "Inbox" });
 });
 
+const JOBS = ["Churn model", "Sales report", "Stock check"];
+
+/** Repeats `row` for each job. `{name}` and `{slug}` stand for the job, and `{title}` marks the second row. */
+const rowsOf = (title, row) =>
+  JOBS.map((name, index) =>
+    row
+      .replaceAll("{name}", name)
+      .replaceAll("{slug}", name.toLowerCase().replace(" ", "-"))
+      .replace("{title}", index === 1 ? `data-pick=${title}` : ""),
+  ).join("");
+
+/** Picks each element by its `data-pick`, which it removes first, and checks the selector and the "Each row" button. */
+async function expectRowPicks(page, cases) {
+  const results = [];
+  for (const [title] of cases) {
+    const element = await page.locator(`[data-pick=${title}]`).elementHandle();
+    await element.evaluate((one) => {
+      one.removeAttribute("data-pick");
+      one.scrollIntoView({ block: "start" });
+    });
+    await point(element);
+    const isEachRow = await toolbar(page).getByRole("button", { name: "Each row", pressed: true }).isVisible();
+    results.push([title, await selectorIn(page), isEachRow]);
+  }
+  assert.deepEqual(results, cases);
+}
+
+const SPACE_FOR_TOOLBAR = '<div style="height: 100vh"></div>';
+
+test("a pick in any row of a list means that control in each row", async (t) => {
+  const group = (title) => `<div><ol class=day>${rowsOf(title, "<li class=event {title}>{name}")}</ol></div>`;
+  const page = await openPicker(
+    t,
+    "hal",
+    `<div>${rowsOf("marker", "<p><a data-testid=job href=/jobs/{slug} {title}>{name}</a></p>")}</div>
+    <ul id=recent>${rowsOf("link", "<li><a href=/runs/{slug} {title}>{name}</a>")}</ul>
+    <ul id=queue>${rowsOf("button", "<li id={slug}>{name} <button>Stop</button> <button {title}>Run</button>")}</ul>
+    <ul>${rowsOf("icon", '<li>{name} <button class=remove aria-label="Remove {name}" {title}></button>')}</ul>
+    <table id=costs>${rowsOf("cell", "<tr data-key={slug}><td>Daily<td {title}>{name}")}</table>
+    <div style="display: flex">${rowsOf("card", "<div class=tile><h3 {title}>{name}</h3><p>Daily</p></div>")}</div>
+    ${group("first")}${group("grouped")}${SPACE_FOR_TOOLBAR}`.replace("data-pick=first", ""),
+  );
+  await expectRowPicks(page, [
+    ["marker", '[data-testid="job"]', true],
+    ["link", "#recent a", true],
+    ["button", "#queue button", true],
+    ["icon", ".remove", true],
+    ["cell", "tbody > tr > td:nth-of-type(2)", true],
+    ["card", ".tile h3", true],
+    ["grouped", ".event", true],
+  ]);
+
+  await point(button(page, "Run").last());
+  assert.match(await toolbar(page).locator(".warning").textContent(), /in each row.*by its label, “Run”/);
+
+  await point(page.locator("#recent a").last());
+  assert.match(await toolbar(page).locator(".warning").textContent(), /in each row/);
+  await button(page, "Each row").click();
+  assert.equal(await selectorIn(page), '#recent [href$="/stock-check"]');
+  await page.keyboard.press("Alt+r");
+  await page.keyboard.press("Enter");
+  assert.equal((await resultOf("hal")).selector, "#recent a");
+});
+
+test("the items of menus, bars and forms are not rows of records", async (t) => {
+  const page = await openPicker(
+    t,
+    "ida",
+    `<nav><ul>${rowsOf("navigation", "<li><a data-testid=item href=/reports/{slug} {title}>{name}</a>")}</ul></nav>
+    <div class=side-menu>${rowsOf("menu", "<div class=entry {title}>{name}</div>")}</div>
+    <p id=bar>${rowsOf("bar", "<button data-testid=tool {title}>{name}</button>")}</p>
+    <ul id=commands>${rowsOf("command", "<li><button {title}>{name}</button>")}</ul>
+    <table>${rowsOf("field", "<tr><th>{name}<td><input name={slug} {title}>")}</table>
+    <ul>${rowsOf("marked", "<li>{name} <button data-tour=buy-{slug} {title}>Buy</button>")}</ul>${SPACE_FOR_TOOLBAR}`,
+  );
+  await expectRowPicks(page, [
+    ["navigation", '[href$="/sales-report"]', false],
+    ["menu", "div", false],
+    ["bar", '[data-testid="tool"]', false],
+    ["command", "#commands button", false],
+    ["field", '[name="sales-report"]', false],
+    ["marked", '[data-tour="buy-sales-report"]', false],
+  ]);
+});
+
+test("the picker selects a diagram's node, but an icon or a logo as a whole", async (t) => {
+  const page = await openPicker(
+    t,
+    "jo",
+    `<svg id=flow width=600 height=200 style="cursor: pointer"><g class=layer><rect width=600 height=200 fill=white />
+      <g class=source><rect x=20 y=20 width=120 height=40 fill=teal /><g><text x=30 y=45 title=text>Orders</text></g></g>
+      <g class=sink><rect x=300 y=20 width=120 height=40 title=shape /></g></g></svg>
+    <svg width=300 height=40><rect class=total width=80 height=40 title=ungrouped /></svg>
+    <svg id=help width=24 height=24><g class=glyph><rect width=8 height=8 title=icon /></g></svg>
+    <a id=logo href=/><svg width=200 height=40><g><rect width=20 height=20 title=logo /></g></svg></a>`,
+  );
+  await expectPicks(page, [
+    ["text", ".source"],
+    ["shape", ".sink"],
+    ["ungrouped", ".total"],
+    ["icon", "#help"],
+    ["logo", "#logo svg"],
+  ]);
+});
+
+test("the console marks the parts of the address below the main navigation", async (t) => {
+  const editor = await openConsole(t, browser, node, { path: "/new?template=tour", reducedMotion: "reduce" });
+  const stop = editor.getByRole("group", { name: "stop 1", exact: true });
+  const html = `<nav><a href=#content>Skip</a> <a href=/home>Home</a> <a href="{root}/jobs">Jobs</a></nav>
+    <nav aria-label=Breadcrumb><a href="{root}">Start</a> <a href="{root}/jobs/sales">Sales report</a></nav>
+    <nav><a href="{root}/jobs/sales">Overview</a> <a href="{root}/jobs/sales/runs">Runs</a></nav>
+    <button id=run>Run</button>`;
+  const page = await openPicker(t, "kim", html, "/jobs/sales");
+  const root = `/${new URL(page.url()).pathname.split("/")[1]}`;
+  await button(page, "Cancel").click();
+  const dialog = await startPicking(stop, "kim");
+  await pickInApp(button(page, "Run"));
+  await expectText(dialog, `Next cannot open ${root}/jobs/* for other users`);
+  assert.ok(await field(dialog, "/sales").isChecked());
+  await button(dialog, "Use element").click();
+  assert.equal(await field(stop, "Pages of this stop").inputValue(), `${root}/jobs/*`);
+});
+
 test("the console asks which parts of the address vary, and stores the label of the latest pick", async (t) => {
   const editor = await openConsole(t, browser, node, { path: "/new?template=tour", reducedMotion: "reduce" });
   const stop = editor.getByRole("group", { name: "stop 1", exact: true });

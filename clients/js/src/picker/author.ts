@@ -42,6 +42,8 @@ const PERSONAL_TEXT = /\w@\w|\w\.[a-z]{2,5}$|^[\d.,]+$/;
 
 export const segmentsOf = (path: string): string[] => path.match(/[^/#!]+/g) ?? [];
 
+export const isBasePath = (segment: string): boolean => BASE_PATH.test(segment);
+
 export const isRecordId = (segment: string): boolean => /^\d+(-|$)|\d{3}|^(?=.*\d)[\w-]{12,}$/.test(segment);
 
 function wordsOf(text: string): string {
@@ -62,14 +64,19 @@ function findScope(links: readonly Link[]): string[] {
   return [...new Set(firsts)].filter((first) => firsts.filter((other) => other === first).length >= needed);
 }
 
+/** Whether nearly all of the paths start with `prefix`. Each is given as its segments. */
+export function isMostlyBelow(prefix: readonly string[], paths: readonly string[][]): boolean {
+  const below = paths.filter((path) => prefix.every((segment, index) => segment === path[index]));
+  return below.length >= Math.max(SCOPE_LINKS_MIN, paths.length * WORKSPACE_SHARE_MIN);
+}
+
 /** Returns the current path's first segment if nearly all of the navigation is below it, and it is no usual base path. */
 function findWorkspace([first]: readonly string[], links: readonly Link[]): string[] {
   const navigation = links.filter(({ place }) => place === "navigation");
   const paths = [...new Set((navigation.length > 0 ? navigation : links).map(({ path }) => path))].map(segmentsOf);
   const below = paths.filter(([own]) => own === first);
   const sections = new Set(below.flatMap(([, second]) => (second && !isRecordId(second) ? second : [])));
-  const isScope = sections.size >= 2 && below.length >= Math.max(SCOPE_LINKS_MIN, paths.length * WORKSPACE_SHARE_MIN);
-  return first && isScope && !BASE_PATH.test(first) ? [first] : [];
+  return first && sections.size >= 2 && isMostlyBelow([first], paths) && !isBasePath(first) ? [first] : [];
 }
 
 export function recogniseAuthor({ user, path, links }: Page): Author {

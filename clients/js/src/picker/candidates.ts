@@ -16,10 +16,26 @@ const LANDMARKS = "aside,dialog,footer,form,header,main,nav,table,tbody,thead";
 /** A tag, a role or a type is unique on a whole page only by chance. */
 const isKind = (name: string): boolean => /^(\w|\[(role|type)=)/.test(name);
 
+const fits = (selector: string): boolean => selector.length <= SELECTOR_LENGTH_MAX;
+
 const tagOf = (element: Element): string => CSS.escape(element.localName);
 
-export const addressesOf = (element: Element, author: Author): string[] =>
+const addressesOf = (element: Element, author: Author): string[] =>
   linkSelectors(element.getAttribute("href") ?? "", labelsOf(element).join(" "), author);
+
+export const addressOf = (element: Element): string =>
+  element.getAttribute("href")?.replace(/^(#|javascript:.*)$/, "") ?? "";
+
+export const haveSameLabel = (one: Element, other: Element): boolean => {
+  const [label] = labelsOf(one);
+  return label !== undefined && label === labelsOf(other)[0];
+};
+
+/** Whether `other` is the same control for another record, as in the rows of a list. */
+export function isCounterpart(element: Element, other: Element, author: Author): boolean {
+  if (!addressOf(element) || !addressOf(other)) return haveSameLabel(element, other);
+  return `${addressesOf(element, author)}` === `${addressesOf(other, author)}`;
+}
 
 /** Returns the simple selectors that match an element, best first. */
 function namesOf(element: Element, author: Author, label = ""): string[] {
@@ -45,15 +61,20 @@ function namesOf(element: Element, author: Author, label = ""): string[] {
 }
 
 /** Returns the best name that no other element of the page has. */
-function uniqueNameOf(element: Element, author: Author): string | undefined {
+export function uniqueNameOf(element: Element, author: Author): string | undefined {
   const hasDistinctTag = element.matches(LANDMARKS) || tagOf(element).includes("-");
   return [...namesOf(element, author), ...(hasDistinctTag ? [tagOf(element)] : [])].find(
     (name) => findAll(name).length === 1,
   );
 }
 
+interface Ancestor {
+  readonly ancestor: Element;
+  readonly anchor: string | undefined;
+}
+
 /** Returns an element's ancestors below the body or up to its component, the nearest first, with their unique names. */
-function ancestorsOf(element: Element, author: Author): { ancestor: Element; anchor: string | undefined }[] {
+function ancestorsOf(element: Element, author: Author): Ancestor[] {
   const { parentElement, parentNode } = element;
   if (parentNode instanceof ShadowRoot) {
     const name = uniqueNameOf(parentNode.host, author);
@@ -72,6 +93,18 @@ function stepTo(element: Element): string {
   return tagOf(element) + (siblings.length > 1 ? `:nth-of-type(${siblings.indexOf(element) + 1})` : "");
 }
 
+/** Extends a path up to the nearest named ancestor. */
+function pathBelow(ancestors: readonly Ancestor[], end: string): string {
+  let path = end;
+  for (const { ancestor, anchor } of ancestors) {
+    const longer = `${anchor ?? stepTo(ancestor)} > ${path}`;
+    if (!fits(longer)) break;
+    path = longer;
+    if (anchor) break;
+  }
+  return path;
+}
+
 export interface Candidates {
   /** Each name of the element and then its tag, alone and below each named ancestor. */
   readonly named: readonly string[];
@@ -86,13 +119,26 @@ export function listCandidates(element: Element, author: Author): Candidates {
   const below = (name: string): string[] => anchors.map((anchor) => `${anchor} ${name}`);
   const placed = (name: string): string[] => (isKind(name) ? [...below(name), name] : [name, ...below(name)]);
   const named = [...namesOf(element, author, labelsOf(element)[0]), tagOf(element)].flatMap(placed);
+  return { named: named.filter(fits), path: pathBelow(ancestors, stepTo(element)) };
+}
 
-  let path = stepTo(element);
-  for (const { ancestor, anchor } of ancestors) {
-    const longer = `${anchor ?? stepTo(ancestor)} > ${path}`;
-    if (longer.length > SELECTOR_LENGTH_MAX) break;
-    path = longer;
-    if (anchor) break;
+/** Returns the selectors that may match an element in every row. None depends on the position of its `row`. */
+export function listRowCandidates(element: Element, row: Element, author: Author): Partial<Candidates> {
+  const { named } = listCandidates(element, author);
+  const steps: string[] = [];
+  for (let inner: Element | null = element; inner !== row; inner = inner.parentElement) {
+    // A selector cannot lead from a row into a component.
+    if (!inner) return { named };
+    steps.unshift(stepTo(inner));
   }
-  return { named: named.filter((selector) => selector.length <= SELECTOR_LENGTH_MAX), path };
+  const rowNames = element === row ? [] : namesOf(row, author);
+  const ownNames = [...namesOf(element, author), tagOf(element), ["", ...steps].join(" > ").trim()];
+  const inNamedRow = rowNames.flatMap((rowName) => ownNames.map((name) => `${rowName} ${name}`));
+  const path = pathBelow(ancestorsOf(row, author), [tagOf(row), ...steps].join(" > "));
+
+  // A tag may match whatever else another user's page has, so it comes last, and only below an ancestor.
+  const endsInTag = (selector: string): boolean => ` ${selector}`.endsWith(` ${tagOf(element)}`);
+  const byTag = named.filter((selector) => endsInTag(selector) && selector !== tagOf(element));
+  const selectors = [...named.filter((selector) => !endsInTag(selector)), ...inNamedRow, ...byTag];
+  return { named: selectors.filter(fits), path: fits(path) ? path : undefined };
 }

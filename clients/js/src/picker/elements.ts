@@ -4,6 +4,7 @@
 import { closest, findAll, isRendered } from "../ui/host-page/target.ts";
 import { pageOf } from "../ui/content/where.ts";
 import type { Link } from "./author.ts";
+import type { Navigation } from "./navigation.ts";
 
 export const FRAMES = "iframe,embed,object";
 
@@ -12,11 +13,19 @@ const UNCLICKABLE = `${FRAMES},:disabled,.disabled,[data-disabled]`;
 
 const ROLES = "button checkbox combobox link option radio searchbox slider spinbutton switch tab textbox treeitem";
 
-const CONTROLS = `a[href],button,summary,select,input,textarea,label,[contenteditable=""],[contenteditable=true],
+export const CONTROLS = `a[href],button,summary,select,input,textarea,label,[contenteditable=""],[contenteditable=true],
   [role^=menuitem],${ROLES.split(" ").map((role) => `[role=${role}]`)}`;
 
 /** A taller element that takes the focus or a click is a region, such as a scrolling panel. */
 const CONTROL_HEIGHT_MAX = 120;
+
+/** A wider or taller SVG is a diagram, whose parts can be picked, unless it is inside a control. */
+const ICON_SIZE_MAX = 120;
+
+/** A group that covers more of a diagram is a layer, and not a node. */
+const NODE_SHARE_MAX = 0.25;
+
+const BREADCRUMBS = "[aria-label*=breadcrumb i],[class*=breadcrumb i]";
 
 export const isPickable = (element: Element): boolean =>
   !element.matches("html,body") && !closest(element, (one) => one.localName === "engage-view") && isRendered(element);
@@ -24,12 +33,16 @@ export const isPickable = (element: Element): boolean =>
 export const parentOf = (element: Element): Element | undefined =>
   closest(element, (one) => one !== element && isPickable(one));
 
+const areaOf = (element: Element): number =>
+  element.getBoundingClientRect().width * element.getBoundingClientRect().height;
+
 function covers(element: Element, x: number, y: number): boolean {
   const { left, right, top, bottom } = element.getBoundingClientRect();
   return x >= left && x <= right && y >= top && y <= bottom && isPickable(element);
 }
 
-const hasHand = (element: Element | undefined): boolean => !!element && getComputedStyle(element).cursor === "pointer";
+export const hasHand = (element: Element | undefined): boolean =>
+  !!element && getComputedStyle(element).cursor === "pointer";
 
 /** Whether an element behaves like a control, although neither its tag nor its role says so. */
 function isImprovisedControl(element: Element): boolean {
@@ -43,24 +56,41 @@ function isImprovisedControl(element: Element): boolean {
 export function withWrapper(control: Element): Element {
   const root = control.getRootNode();
   if (!(root instanceof ShadowRoot) || !isPickable(root.host)) return control;
-  const areaOf = (element: Element): number =>
-    element.getBoundingClientRect().width * element.getBoundingClientRect().height;
   const isAlone = [...root.querySelectorAll(CONTROLS)].every((other) => control.contains(other) || !isRendered(other));
   return isAlone && areaOf(control) * 2 > areaOf(root.host) ? withWrapper(root.host) : control;
 }
 
-/** Returns the element under the pointer. An icon or a text stands for the control around it. */
+function iconAround(element: Element): Element | undefined {
+  const svg = element.closest("svg");
+  if (!svg) return undefined;
+  const { width, height } = svg.getBoundingClientRect();
+  return Math.max(width, height) <= ICON_SIZE_MAX || svg.closest(CONTROLS) ? svg : undefined;
+}
+
+/** Returns the group that a shape or a text of a diagram belongs to. Groups without a name often only position it. */
+function diagramNodeAround(element: Element): Element | undefined {
+  const canvas = element.parentElement?.closest("svg");
+  if (!canvas) return undefined;
+  const isNode = (group: Element | null): group is Element =>
+    !!group && areaOf(group) <= areaOf(canvas) * NODE_SHARE_MAX;
+  return [element.closest("g[class],g[id]"), element.closest("g")].find(isNode);
+}
+
+/** Returns the element under the pointer. An icon or a text stands for the control or diagram node around it. */
 export function pointedAt(event: MouseEvent): Element | undefined {
   const [target] = event.composedPath();
   if (!(target instanceof Element)) return undefined;
   // The control that opens a menu may contain that menu, but is not under the pointer.
   const isUnderPointer = (element: Element): boolean => covers(element, event.x, event.y);
   const hit = [...target.querySelectorAll(UNCLICKABLE)].find(isUnderPointer) ?? target;
-  const inner = hit.closest("svg") ?? hit;
+  const inner = iconAround(hit) ?? hit;
   const control =
     closest(hit, (one) => one.matches(CONTROLS) && isUnderPointer(one)) ??
     closest(inner, (one) => isUnderPointer(one) && isImprovisedControl(one));
-  return control ? withWrapper(control) : closest(inner, isPickable);
+  const node = diagramNodeAround(inner);
+  // A diagram often handles the clicks of all its nodes in one place.
+  const isCanvas = node && control?.contains(node.closest("svg"));
+  return control && !isCanvas ? withWrapper(control) : closest(node ?? inner, isPickable);
 }
 
 function siblingOf(element: Element, offset: number): Element | undefined {
@@ -78,14 +108,41 @@ export const ARROW_KEYS: Readonly<Record<string, (from: Element) => Element | un
 function placeOf(link: Element, text: string): Link["place"] {
   const row = link.closest("td,tbody th,[role$=cell]")?.parentElement;
   if (row?.textContent.trim().startsWith(text)) return "row";
-  if (link.closest("[aria-label*=breadcrumb i],[class*=breadcrumb i]")) return "breadcrumb";
+  if (link.closest(BREADCRUMBS)) return "breadcrumb";
   return link.closest("nav,[role=navigation],[role=tablist],[role^=menu]") ? "navigation" : "content";
 }
 
+const findAppLinks = (): HTMLAnchorElement[] =>
+  findAll("a[href]:not([href='#'])").filter(
+    (link): link is HTMLAnchorElement => link instanceof HTMLAnchorElement && link.origin === location.origin,
+  );
+
+export const pathOf = ({ pathname, hash }: HTMLAnchorElement | Location): string => pageOf(pathname + hash);
+
 export const readLinks = (): Link[] =>
-  findAll("a[href]:not([href='#'])")
-    .filter((link): link is HTMLAnchorElement => link instanceof HTMLAnchorElement && link.origin === location.origin)
-    .map((link) => {
-      const text = link.textContent.trim();
-      return { path: pageOf(link.pathname + link.hash), text, place: placeOf(link, text) };
-    });
+  findAppLinks().map((link) => {
+    const text = link.textContent.trim();
+    return { path: pathOf(link), text, place: placeOf(link, text) };
+  });
+
+/** Returns the navigation bar or sidebar that has a link to another page. */
+function navigationAround(link: Element): Element | undefined {
+  const within = (selector: string): Element | undefined => closest(link, (one) => one.matches(selector));
+  // A skip link or a language switch leads to the current page, whichever that is.
+  const staysOnPage = /^($|\?|#(?!!?\/))/.test(link.getAttribute("href") ?? "");
+  if (staysOnPage || within(`${BREADCRUMBS},footer`)) return undefined;
+  // A header may hold both the main navigation and a record's tabs.
+  const bar = within("nav,[role=navigation]") ?? within("header,aside,[role=banner],[role=menubar]");
+  return bar ?? within("[role=menu]");
+}
+
+/** Reads the page's navigation bars and sidebars. Those inside the main content count only if there is no other. */
+export function readNavigations(): Navigation[] {
+  const paths = new Map<Element, string[]>();
+  for (const link of findAppLinks()) {
+    const navigation = navigationAround(link);
+    if (navigation) paths.set(navigation, [...(paths.get(navigation) ?? []), pathOf(link)]);
+  }
+  const outer = [...paths].filter(([navigation]) => !closest(navigation, (one) => one.matches("main,[role=main]")));
+  return (outer.length > 0 ? outer : [...paths]).map(([, links]) => links);
+}

@@ -1,16 +1,26 @@
 /**
  * The entry of `engage-picker.js`. A tour's author selects an element, and the delivery completes with
  * `{selector, page}`. If a label can replace the selector's position, the result also has `label` and its `target`,
- * which an older console ignores. `records` lists the segments of `page` that name the author's records.
+ * which an older console ignores. `records` lists the segments of `page` that probably name the author's records.
  */
 import type { Delivery } from "../types.ts";
 import { focused } from "../ui/host-page/target.ts";
 import { barePath, isHashRoute } from "../ui/content/where.ts";
 import { recogniseAuthor } from "./author.ts";
-import { ARROW_KEYS, isPickable, parentOf, pointedAt, readLinks, withWrapper } from "./elements.ts";
-import { describe } from "./selector.ts";
+import {
+  ARROW_KEYS,
+  isPickable,
+  parentOf,
+  pathOf,
+  pointedAt,
+  readLinks,
+  readNavigations,
+  withWrapper,
+} from "./elements.ts";
+import { segmentsBelowNavigation } from "./navigation.ts";
+import { chosenOf, describe } from "./selector.ts";
 import { createSheet, PAGE_CSS } from "./styles.ts";
-import { createToolbar, type PickerState } from "./toolbar.ts";
+import { createToolbar, type PickerState, selectedElement } from "./toolbar.ts";
 
 /** While picking, these events neither reach the app nor have their default action. */
 const CANCELLED = ["pointerdown", "pointerup", "mousedown", "mouseup", "click", "dblclick", "auxclick"];
@@ -65,8 +75,15 @@ export function pick(delivery: Delivery, path: () => string, stopped: AbortSigna
     if (!element || !isPickable(element)) return;
     const page = wherePatternOf(path());
     const author = recogniseAuthor({ user, path: page, links: readLinks() });
-    const records = author.records.filter((name) => author.segments.includes(name));
+    // Links have the browser's address, which the app's `path` may shorten.
+    const names = new Set([...author.records, ...segmentsBelowNavigation(pathOf(location), readNavigations())]);
+    const records = [...names].filter((name) => author.segments.includes(name));
     state.selected = { page, records, ...describe(element, author) };
+    update();
+  }
+
+  function toggleEachRow(): void {
+    if (state.selected) state.selected = { ...state.selected, isEachRow: !state.selected.isEachRow };
     update();
   }
 
@@ -83,8 +100,10 @@ export function pick(delivery: Delivery, path: () => string, stopped: AbortSigna
   }
 
   function confirm(): void {
-    if (!state.selected?.selector) return;
-    const { selector, page, labelled, records } = state.selected;
+    if (!state.selected) return;
+    const { page, records } = state.selected;
+    const { selector, labelled } = chosenOf(state.selected);
+    if (!selector) return;
     releasePage();
     toolbar.finish("Sending…");
     void delivery
@@ -108,10 +127,11 @@ export function pick(delivery: Delivery, path: () => string, stopped: AbortSigna
       if (!state.isBrowsing) selectFocused();
     } else if (state.isBrowsing || isForBrowser) return;
     else if (move) {
-      const next = move(state.selected?.element ?? document.body);
+      const next = move(selectedElement(state) ?? document.body);
       next?.scrollIntoView({ block: "nearest", behavior: "instant" });
       select(next);
     } else if (key === "Escape") cancel();
+    else if (event.altKey && event.code === "KeyR") toggleEachRow();
     else if (isInView(event)) return;
     else if (key === "Enter") confirm();
     event.preventDefault();
@@ -136,8 +156,9 @@ export function pick(delivery: Delivery, path: () => string, stopped: AbortSigna
 
   closeLatest?.();
   closeLatest = close;
-  const selectParent = (): void => select(state.selected && parentOf(state.selected.element));
-  const toolbar = createToolbar(state, { setBrowsing, selectParent, confirm, cancel, keydown }, lifetime.signal);
+  const selectParent = (): void => select(state.selected && parentOf(chosenOf(state.selected).element));
+  const actions = { setBrowsing, selectParent, toggleEachRow, confirm, cancel, keydown };
+  const toolbar = createToolbar(state, actions, lifetime.signal);
   document.adoptedStyleSheets = [...document.adoptedStyleSheets, pageSheet];
   update();
   for (const type of [...CANCELLED, ...STOPPED]) {

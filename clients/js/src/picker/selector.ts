@@ -6,8 +6,10 @@ import { labelsOf } from "../ui/tours/label.ts";
 import { reachOf } from "../ui/host-page/sight.ts";
 import { closest, findAll, isRendered } from "../ui/host-page/target.ts";
 import { type Author, isPersonalText, isRecordId, segmentsOf } from "./author.ts";
-import { addressesOf, listCandidates } from "./candidates.ts";
+import { addressOf, haveSameLabel, isCounterpart, listCandidates } from "./candidates.ts";
 import { FRAMES, isPickable } from "./elements.ts";
+import { type Identification, isListOfRecords } from "./records.ts";
+import { findLists, type List } from "./rows.ts";
 
 /** A longer text is content, and not the name of a control. */
 const LABEL_LENGTH_MAX = 80;
@@ -21,6 +23,7 @@ const SECTIONS = "dialog,form,[role$=dialog],[role=tabpanel]";
 const WARNINGS = {
   frame: "A tour cannot point inside a frame. This selects the whole frame.",
   several: "Several elements match. The tour uses the first visible one.",
+  eachRow: "Several elements match: this one in each row. The tour uses the first visible one.",
   position: "This depends on the element's position, which may change. Ask a developer to add a data-tour attribute.",
   unusable: "A tour cannot find this element. Select its parent or another element.",
   label: (label: string): string =>
@@ -41,24 +44,21 @@ export interface Description {
   readonly warning?: string;
 }
 
-const addressOf = (element: Element): string => element.getAttribute("href")?.replace(/^(#|javascript:.*)$/, "") ?? "";
+/** The meanings of a picked element, between which the author can switch. */
+export interface Meanings {
+  readonly alone: Description;
+  /** The same control in each row. It is absent outside a list. */
+  readonly eachRow?: Description;
+  readonly isEachRow: boolean;
+}
 
-const haveSameLabel = (one: Element, other: Element): boolean => {
-  const [label] = labelsOf(one);
-  return label !== undefined && label === labelsOf(other)[0];
-};
+export const chosenOf = ({ alone, eachRow, isEachRow }: Meanings): Description => (isEachRow && eachRow) || alone;
 
 /** Whether `other` is a hidden copy of a control, such as the one that replaces it on a phone. */
 function isHiddenCopy(element: Element, other: Element): boolean {
   if (addressOf(element) !== addressOf(other) || (isRendered(other) && reachOf(other) > 0)) return false;
   const sectionOf = (one: Element): Element | undefined => closest(one, (outer) => outer.matches(SECTIONS));
   return addressOf(element) !== "" || (haveSameLabel(element, other) && sectionOf(element) === sectionOf(other));
-}
-
-/** Whether `other` is the same control for another record, as in the rows of a list. */
-function isCounterpart(element: Element, other: Element, author: Author): boolean {
-  if (!addressOf(element) || !addressOf(other)) return haveSameLabel(element, other);
-  return `${addressesOf(element, author)}` === `${addressesOf(other, author)}`;
 }
 
 function sharedLabelsOf(element: Element, author: Author): string[] {
@@ -72,19 +72,27 @@ function sharedLabelsOf(element: Element, author: Author): string[] {
   );
 }
 
-function describeExactly(element: Element, author: Author): Description {
+/** Returns each pair of a selector and a label that the element has, the best first. */
+function listLabelled(element: Element, author: Author): Labelled[] {
+  const breadthOf = (target: string): number => Math.min(findAll(target).length, LABEL_MATCHES_MIN);
+  const targets = [...listCandidates(element, author).named].sort((a, b) => breadthOf(b) - breadthOf(a));
+  return sharedLabelsOf(element, author).flatMap((label) => targets.map((target) => ({ target, label })));
+}
+
+/** Whether a selector may also match the same control for other records. */
+type Counterparts = "accept" | "reject";
+
+function describeExactly(element: Element, author: Author, counterparts: Counterparts): Description {
   const { named, path } = listCandidates(element, author);
   const finds = (locator: { target: string; label?: string }, accepts: (other: Element) => boolean): boolean =>
     findMatches(locator).every((match) => match === element || accepts(match)) && chooseTarget(locator) === element;
   const isCopy = (other: Element): boolean => isHiddenCopy(element, other);
-  const isAlike = (other: Element): boolean => isCounterpart(element, other, author);
+  const isAlike = (other: Element): boolean => counterparts === "accept" && isCounterpart(element, other, author);
 
   const unique = [...named, ...(path.includes(":nth-") ? [] : [path])].find((target) => finds({ target }, isCopy));
   if (unique) return { element, selector: unique };
 
-  const breadthOf = (target: string): number => Math.min(findAll(target).length, LABEL_MATCHES_MIN);
-  const targets = [...named].sort((a, b) => breadthOf(b) - breadthOf(a));
-  const options = sharedLabelsOf(element, author).flatMap((label) => targets.map((target) => ({ target, label })));
+  const options = listLabelled(element, author);
   const exact = options.find((option) => finds(option, isCopy));
   const first = !exact && named.find((target) => finds({ target }, isAlike));
   if (first) return { element, selector: first, warning: WARNINGS.several };
@@ -96,11 +104,41 @@ function describeExactly(element: Element, author: Author): Description {
 }
 
 /** Describes an element, or else the nearest component around it that a tour can find. */
-export function describe(element: Element, author: Author): Description {
-  const description = describeExactly(element, author);
+function describeAlone(element: Element, author: Author, counterparts: Counterparts): Description {
+  const description = describeExactly(element, author, counterparts);
   if (element.matches(FRAMES)) return { ...description, warning: WARNINGS.frame };
   const { host } = element.getRootNode() as Partial<ShadowRoot>;
   if (description.selector || !host || !isPickable(host)) return description;
-  const outer = describe(host, author);
+  const outer = describeAlone(host, author, counterparts);
   return description.labelled ? { ...description, selector: outer.selector } : outer;
+}
+
+function identificationOf({ labelled, warning }: Description): Identification {
+  if (labelled) return "label";
+  return warning === WARNINGS.position || warning === WARNINGS.unusable ? "position" : "name";
+}
+
+/** Prefers a label to a position within the row, because another role may have fewer controls there. */
+function describeEachRow(element: Element, { selector, others }: List, author: Author): Description {
+  const inEachRow = new Set(findAll(selector));
+  const findsRows = (option: Labelled): boolean => {
+    const matches = findMatches(option);
+    return [element, ...others].every((one) => matches.includes(one)) && matches.every((one) => inEachRow.has(one));
+  };
+  const labelled = selector.includes(":nth-") ? listLabelled(element, author).find(findsRows) : undefined;
+  if (!labelled) return { element, selector, warning: WARNINGS.eachRow };
+  return { element, selector, labelled, warning: `${WARNINGS.eachRow} ${WARNINGS.label(labelled.label)}` };
+}
+
+/** Describes an element. In a list of records, it stands for the same control in each row by default. */
+export function describe(element: Element, author: Author): Meanings {
+  const usual = describeAlone(element, author, "accept");
+  const lists = findLists(element, author);
+  const records = lists.find((list) => isListOfRecords(element, list, identificationOf(usual), author));
+  const list = records ?? lists[0];
+  return {
+    alone: records ? describeAlone(element, author, "reject") : usual,
+    eachRow: list && describeEachRow(element, list, author),
+    isEachRow: records !== undefined,
+  };
 }

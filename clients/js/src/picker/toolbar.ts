@@ -6,7 +6,7 @@ import { make } from "../ui/frame/dom.ts";
 import { isOpenPopover } from "../ui/host-page/overlays.ts";
 import { findAll } from "../ui/host-page/target.ts";
 import { parentOf } from "./elements.ts";
-import type { Description } from "./selector.ts";
+import { chosenOf, type Meanings } from "./selector.ts";
 import { createSheet, TOOLBAR_CSS } from "./styles.ts";
 
 /** No event reports that the app has opened a dialog or replaced the page's content. */
@@ -15,12 +15,16 @@ const ATTACH_EVERY_MS = 100;
 export interface PickerState {
   isBrowsing: boolean;
   hovered?: Element;
-  selected?: Description & { readonly page: string; readonly records: readonly string[] };
+  selected?: Meanings & { readonly page: string; readonly records: readonly string[] };
 }
+
+export const selectedElement = ({ selected }: Readonly<PickerState>): Element | undefined =>
+  selected && chosenOf(selected).element;
 
 interface Actions {
   setBrowsing(isBrowsing: boolean): void;
   selectParent(): void;
+  toggleEachRow(): void;
   confirm(): void;
   cancel(): void;
   keydown(event: KeyboardEvent): void;
@@ -55,10 +59,12 @@ export function createToolbar(state: Readonly<PickerState>, actions: Actions, si
   const pick = button("Pick", () => actions.setBrowsing(false));
   const browse = button("Browse", () => actions.setBrowsing(true));
   const parent = button("Select parent", actions.selectParent);
+  const eachRow = button("Each row", actions.toggleEachRow);
+  const cancel = button("Cancel", actions.cancel);
   const move = button("Move bar", () => bar.classList.toggle("top"));
   const confirm = button("Confirm", actions.confirm, "primary");
   const modes = make("div", { class: "modes" }, pick, browse);
-  const buttons = make("div", { class: "buttons" }, modes, parent, move, button("Cancel", actions.cancel), confirm);
+  const buttons = make("div", { class: "buttons" }, modes, eachRow, parent, move, cancel, confirm);
   const status = make("div", { role: "status" });
   const keys = make("small", {});
   // A click leaves the focus in the app, because some menus close when they lose it.
@@ -75,7 +81,7 @@ export function createToolbar(state: Readonly<PickerState>, actions: Actions, si
 
   const follow = (): void => {
     highlight(hoveredBox, state.hovered);
-    highlight(selectedBox, state.selected?.element);
+    highlight(selectedBox, selectedElement(state));
     if (!signal.aborted) requestAnimationFrame(follow);
   };
   follow();
@@ -88,7 +94,10 @@ export function createToolbar(state: Readonly<PickerState>, actions: Actions, si
 
   return {
     update() {
-      const { isBrowsing, selected } = state;
+      const { isBrowsing } = state;
+      const selected = state.selected && chosenOf(state.selected);
+      eachRow.hidden = !state.selected?.eachRow;
+      eachRow.setAttribute("aria-pressed", `${!!state.selected?.isEachRow}`);
       pick.setAttribute("aria-pressed", `${!isBrowsing}`);
       browse.setAttribute("aria-pressed", `${isBrowsing}`);
       parent.setAttribute("aria-disabled", `${!(selected && parentOf(selected.element))}`);
@@ -100,9 +109,10 @@ export function createToolbar(state: Readonly<PickerState>, actions: Actions, si
         selected ? make("code", {}, selected.labelled?.target ?? selected.selector) : instruction,
         make("p", { class: "warning" }, selected?.warning),
       );
+      const rowKey = eachRow.hidden ? "" : " · Alt+R: each row";
       keys.textContent = isBrowsing
         ? "Alt+P: pick"
-        : "Alt+P: browse · Tab, arrows: select · Enter: confirm · Esc: cancel";
+        : `Alt+P: browse · Tab, arrows: select${rowKey} · Enter: confirm · Esc: cancel`;
     },
     finish(message) {
       for (const part of [buttons, keys, hoveredBox, selectedBox]) part.remove();

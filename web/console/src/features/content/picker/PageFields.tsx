@@ -14,7 +14,10 @@ export function PageFields({ page, varying, onChange }: PageFieldsProps): ReactN
     <fieldset>
       <legend>Is this address the same for every user?</legend>
       <div className="stack">
-        <p>Mark the parts that vary, such as the name of a user, a workspace or a record.</p>
+        <p>
+          Mark the parts that vary, such as the name of a user, a workspace or a record. The first marks are a guess:
+          names, IDs, and the parts below an address in your app's navigation.
+        </p>
         <div className="row">
           {segmentsOf(page).map((segment, index) => (
             <Checkbox
