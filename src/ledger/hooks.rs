@@ -118,7 +118,7 @@ pub(super) fn after_amended_ack(user: &mut User, context: &mut Context<'_>, devi
 /// Updates the campaign's totals and the user's response after an ack.
 pub(super) fn on_progress(user: &mut User, context: &mut Context<'_>, index: usize, progress: &Progress) {
     let delivery = user.buffer.get_mut(index);
-    if progress.has_advanced || delivery.step == 0 {
+    if progress.has_advanced || delivery.step == 0 || (delivery.is_target_missing && delivery.is_current_stop_seen(context)) {
         delivery.clear_missing(context, progress.step_before);
     }
     context.campaigns.count(&delivery.content, |totals| {

@@ -67,6 +67,8 @@ impl Ledger {
             let is_changed = deletion::hash_of_answers(user, campaign, deletion).is_some_and(|hash| hash != deletion.hash);
             let answers = if needs_same_answers && is_changed {
                 AnswerDeletion::Changed
+            } else if is_retention && deletion::expire_recorded_stops(user, context, campaign, deletion) {
+                AnswerDeletion::DeletedFromOpenDelivery
             } else {
                 deletion::delete_delivery_data(user, context, campaign, deletion)
             };

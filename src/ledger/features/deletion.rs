@@ -3,6 +3,8 @@
 //! No later ack stores the answers again, with one exception: two merged IDs whose deliveries began in the same
 //! millisecond have the same window. A device that has missed its confirm then repeats its ack to the delivery that
 //! remains.
+//!
+//! Retention does not end a tour whose data only records its stops. That tour records them again if the user returns.
 
 use serde::{Deserialize, Serialize};
 
@@ -60,6 +62,14 @@ pub(crate) fn hash_of_answers(user: &User, campaign: &Campaign, deletion: &Delet
         Some(open) => Some(open.settled_data().hash),
         None => record_of(&user.settled, campaign, deletion).filter(|record| !record.is_deleted())?.data.map(|data| data.hash),
     }
+}
+
+/// Removes the recorded stops of an open tour, which stays open. Returns whether the response was such a tour's.
+pub(crate) fn expire_recorded_stops(user: &mut User, context: &Context<'_>, campaign: &Campaign, deletion: &Deletion) -> bool {
+    let open = user.buffer.position(|delivery| delivery.is_of(campaign.id()) && delivery.window == deletion.key.window);
+    let Some(index) = open.filter(|index| user.buffer.get(*index).has_only_stops(context.settings.version)) else { return false };
+    user.buffer.get_mut(index).clear_data();
+    true
 }
 
 pub(crate) fn delete_delivery_data(user: &mut User, context: &mut Context<'_>, campaign: &Campaign, deletion: &Deletion) -> AnswerDeletion {

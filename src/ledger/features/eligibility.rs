@@ -7,14 +7,24 @@
 use super::selection::Subject;
 use crate::ledger::campaign::Campaign;
 use crate::ledger::campaign::registry::{Campaigns, has_started};
-use crate::ledger::model::{Content, LedgerTime, WithdrawReason};
+use crate::ledger::model::{Content, LedgerTime, Version, WithdrawReason};
+use crate::ledger::responses::stops::has_only_stops;
 use crate::ledger::user::state::buffer::ReplayBuffer;
 use crate::ledger::user::{Context, Delivery, User};
 
 impl Delivery {
     /// Returns the reason for taking the delivery from a device while it stays open.
     pub(crate) fn release_reason(&self, context: &Context<'_>) -> WithdrawReason {
-        if context.campaigns.is_surplus(self) { WithdrawReason::QuotaFilled } else { WithdrawReason::Moved }
+        if context.campaigns.is_surplus(self, context.settings.version) { WithdrawReason::QuotaFilled } else { WithdrawReason::Moved }
+    }
+
+    /// Returns whether the delivery's data only records a tour's stops, which takes no action of the user.
+    pub(crate) fn has_only_stops(&self, version: Version) -> bool {
+        version.separates_stops_from_answers() && self.data().is_some_and(has_only_stops)
+    }
+
+    fn is_begun(&self, version: Version) -> bool {
+        self.step > 0 || (self.data().is_some() && !self.has_only_stops(version))
     }
 
     /// Returns whether this is a campaign delivery that the user has neither seen nor requested.
@@ -76,7 +86,7 @@ fn next_eligibility_change(buffer: &ReplayBuffer, subject: &Subject<'_>, context
 
 fn is_targeted(subject: &Subject<'_>, context: &Context<'_>, delivery: &Delivery) -> bool {
     let is_manual = || context.campaigns.of(&delivery.content).is_some_and(|stored| stored.snapshot.campaign.spec().options.is_manual);
-    if context.campaigns.is_surplus(delivery) || delivery.was_snoozed && !delivery.is_exempt() && is_manual() {
+    if context.campaigns.is_surplus(delivery, context.settings.version) || delivery.was_snoozed && !delivery.is_exempt() && is_manual() {
         return false;
     }
     let ignores_edits = !context.settings.version.campaign_edit_affects_unseen() || !delivery.depends_on_eligibility();
@@ -86,9 +96,9 @@ fn is_targeted(subject: &Subject<'_>, context: &Context<'_>, delivery: &Delivery
 impl Campaigns {
     /// Returns whether a delivery's campaign has all the answers that its quota asks for, and the user has not begun
     /// it.
-    pub fn is_surplus(&self, delivery: &Delivery) -> bool {
-        let has_begun = delivery.step > 0 || delivery.data().is_some();
-        self.has_filled && !has_begun && self.of(&delivery.content).is_some_and(|stored| stored.snapshot.campaign.is_filled)
+    pub fn is_surplus(&self, delivery: &Delivery, version: Version) -> bool {
+        let is_filled = self.has_filled && self.of(&delivery.content).is_some_and(|stored| stored.snapshot.campaign.is_filled);
+        is_filled && !delivery.is_begun(version)
     }
 
     /// Returns whether a delivery's campaign has started and still targets the user.

@@ -811,8 +811,33 @@ impl Version {
         self >= Version::THIRTEENTH
     }
 
+    /// A tour's recorded stops are not answers: a quota stops a tour that was only seen, and retention leaves it open.
+    pub(crate) fn separates_stops_from_answers(self) -> bool {
+        self >= Version::THIRTEENTH
+    }
+
+    /// The target of a stop that is recorded as seen does not count as missing.
+    pub(crate) fn seen_stop_is_found(self) -> bool {
+        self >= Version::THIRTEENTH
+    }
+
+    /// A stored record without answers has `null` in place of each event value.
+    pub(crate) fn withholds_event_values(self) -> bool {
+        self >= Version::THIRTEENTH
+    }
+
     /// Imports and lists leave the last part of the ledger to deliveries.
     pub(crate) fn limits_bulk_writes(self) -> bool {
+        self >= Version::THIRTEENTH
+    }
+
+    /// The reply to an import tells whether it moved the user's finish time back.
+    pub(crate) fn reports_backdated_imports(self) -> bool {
+        self >= Version::THIRTEENTH
+    }
+
+    /// Undoing an import also reopens the campaign for a user who had seen the delivery that the import withdrew.
+    pub(crate) fn undo_reopens_seen_delivery(self) -> bool {
         self >= Version::THIRTEENTH
     }
 }

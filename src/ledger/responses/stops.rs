@@ -10,20 +10,33 @@ use super::ResponseRecord;
 use super::json;
 use super::question_map::QuestionMap;
 use super::summary::{GroupTally, slot};
-use crate::ledger::model::State;
+use crate::ledger::model::{Payload, State};
 
 /// The key of the stops in a response's data.
 pub(crate) const STOPS_ANSWER: &str = "$stops";
 /// The most stops that a tour can have.
 pub(crate) const STOPS_MAX: usize = 20;
 
+/// The value of a stop whose card has appeared, as JSON.
+const SEEN: &str = "\"seen\"";
+
 /// The indexes of the counts in the first entry.
 const COMPLETED: usize = 0;
 const DISMISSED: usize = 1;
 /// The indexes of the counts in a stop's entry. The recorded values come first.
-const VALUES: [&str; 3] = ["\"seen\"", "\"missing\"", "\"skipped\""];
+const VALUES: [&str; 3] = [SEEN, "\"missing\"", "\"skipped\""];
 const LEFT: usize = 3;
 const OPEN: usize = 4;
+
+/// Returns whether a delivery's data has recorded stops and nothing else.
+pub(crate) fn has_only_stops(data: &Payload) -> bool {
+    matches!(json::fields(&data.0).as_slice(), [(name, _)] if name.0 == STOPS_ANSWER)
+}
+
+/// Returns whether a delivery's data records the stop at `index` as seen.
+pub(crate) fn is_stop_seen(data: &Payload, index: usize) -> bool {
+    RecordedStops::parse(data).is_some_and(|stops| stops.0.get(index).is_some_and(|value| value.get() == SEEN))
+}
 
 /// The counts of a tour's responses.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -51,6 +64,10 @@ impl<'a> RecordedStops<'a> {
     pub fn read(record: &'a ResponseRecord, map: &QuestionMap) -> Option<RecordedStops<'a>> {
         // These tests spare the summaries of other views from parsing their answers.
         let data = record.data.as_ref().filter(|data| map.questions.iter().all(|known| known.is_removed) && data.0.contains(&b'$'))?;
+        RecordedStops::parse(data)
+    }
+
+    fn parse(data: &'a Payload) -> Option<RecordedStops<'a>> {
         let fields = json::fields(&data.0);
         serde_json::from_str(json::field(&fields, STOPS_ANSWER)?.get()).ok().map(RecordedStops)
     }

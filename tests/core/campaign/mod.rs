@@ -17,4 +17,5 @@ pub mod revisions;
 pub mod responses;
 mod picker;
 mod missing_targets;
+mod recorded_stops;
 mod audit;
