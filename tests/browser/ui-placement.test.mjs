@@ -190,3 +190,110 @@ for (const width of [1280, 390]) {
     await until("it moves to the left", async () => (await boxOf(page, "engage-view .collapsed")).x <= 20);
   });
 }
+
+const FORM = `<input id="path" aria-label="Path"><p><button>Cancel</button> <button>Save</button></p>`;
+const BOX = "position: fixed; inset: 0; margin: auto; width: 300px; height: 100px; background: #fff";
+const FORM_DIALOGS = {
+  "a native dialog": { html: `<dialog id="box">${FORM}</dialog>`, script: "box.showModal()" },
+  "a dialog beside its backdrop": { html: `<div id="dim"></div><div id="box">${FORM}</div>`, css: `#dim { ${DIM} } #box { ${BOX} }` },
+  "a dialog that fills a phone": {
+    html: `<div id="box" role="dialog" aria-modal="true">${FORM}</div>`,
+    css: "#box { position: fixed; inset: 0; background: #fff } #box p { position: absolute; bottom: 40px; left: 40px }",
+    viewport: { width: 375, height: 667 },
+  },
+};
+
+for (const [name, { html, ...options }] of Object.entries(FORM_DIALOGS)) {
+  test(`a card without its target leaves the controls of ${name} free`, async () => {
+    const stops = [{ target: "#path", title: "Type a path" }, { target: "#run", title: "Then run" }];
+    await live.put({ kind: "tour", if_missing: "show", stops });
+    const page = await live.open({ html: `<button id="run">Run</button>${html}`, ...options });
+    await press(page, "next");
+    await sees(page, "Then run");
+    assert.ok(await isClickable(page, "#path, #box > p > button"));
+  });
+}
+
+const CHECKLIST = { kind: "engage.checklist", title: "Get started", items: [{ id: "invite", text: "Invite" }] };
+const PHONE = { viewport: { width: 390, height: 844 }, isMobile: true, hasTouch: true };
+const NPS = { kind: "survey", questions: [{ id: "nps", type: "rating", score: "nps", title: "Recommend us?" }] };
+
+/** Whether every view is wholly on the screen. */
+const fitsScreen = (page) =>
+  page.locator("engage-view .panel").evaluateAll((panels) =>
+    panels.every((panel) => {
+      const { left, top, right, bottom } = panel.getBoundingClientRect();
+      const { offsetLeft, offsetTop, width, height } = visualViewport;
+      return left > offsetLeft - 1 && top > offsetTop - 1 && right < offsetLeft + width + 1 && bottom < offsetTop + height + 1;
+    }),
+  );
+
+for (const [name, payload] of Object.entries({
+  survey: NPS,
+  modal: { kind: "modal", title: "News" },
+  banner: { kind: "banner", title: "News" },
+  checklist: CHECKLIST,
+  tour: { kind: "tour", stops: [{ title: "Welcome" }] },
+})) {
+  test(`a ${name} stays on a phone's screen while the page widens and the user pans`, async () => {
+    await live.put(payload);
+    const page = await live.open({ html: `<div id="wide">Table</div>`, css: "#wide { height: 3000px }", ...PHONE });
+    await page.locator("engage-view .panel").waitFor();
+    await page.evaluate(() => (wide.style.width = "900px"));
+    await page.waitForFunction(() => innerWidth > 900);
+    await until("the view fits the screen", () => fitsScreen(page));
+    await page.evaluate(() => wide.scrollIntoView({ block: "end", inline: "end" }));
+    await page.waitForFunction(() => visualViewport.offsetLeft > 400 && visualViewport.offsetTop > 400);
+    await until("the view has followed", () => fitsScreen(page));
+  });
+}
+
+const LONG = "top: 40px; left: 30px; width: 300px; height: calc(100vh - 80px); margin: 0; background: #eee";
+const OPENER = `<button id="file">File</button>`;
+const TOGGLE = `file.onclick = () => { menu.hidden = !menu.hidden; file.ariaExpanded &&= !menu.hidden; };`;
+
+async function openWithChecklist(html, css) {
+  await live.put(CHECKLIST);
+  const page = await live.open({ html, css, script: TOGGLE });
+  await sees(page, CHECKLIST.title);
+  return page;
+}
+
+/** Lets the views check the page, and returns whether the checklist is visible then. */
+async function showsChecklist(page) {
+  await page.evaluate(() => dispatchEvent(new PopStateEvent("popstate")));
+  return heading(page, CHECKLIST.title).isVisible();
+}
+
+for (const [name, html] of Object.entries({
+  "a role": `${OPENER}<ul id="menu" role="menu" hidden></ul>`,
+  "an expanded button": `<button id="file" aria-expanded="false">File</button><ul id="menu" hidden></ul>`,
+})) {
+  test(`a checklist hides while it would cover a menu with ${name}`, async () => {
+    const page = await openWithChecklist(html, `#menu { position: absolute; ${LONG} }`);
+    await page.locator("#file").click();
+    assert.equal(await showsChecklist(page), false);
+    await page.locator("#menu").click();
+    assert.equal(await showsChecklist(page), false);
+    await page.locator("#file").click();
+    assert.equal(await showsChecklist(page), true);
+    await page.keyboard.press("Enter");
+    assert.equal(await showsChecklist(page), false);
+    // Something that outlasts a press outside it is no menu.
+    await page.mouse.click(900, 300);
+    assert.equal(await showsChecklist(page), true);
+  });
+}
+
+for (const [name, html, css] of [
+  ["a menu elsewhere", `${OPENER}<ul id="menu" role="menu" hidden></ul>`, `#menu { position: absolute; ${LONG}; left: 600px }`],
+  ["a permanent sidebar", `${OPENER}<ul role="menu"></ul><p id="menu"></p>`, `ul { position: fixed; ${LONG} }`],
+  ["a list in the page's flow", `${OPENER}<ul id="menu" role="listbox" hidden></ul>`, `#menu { ${LONG} }`],
+  ["a section of a sidebar", `<nav>${OPENER}<ul id="menu" role="menu" hidden></ul></nav>`, `nav { position: fixed } #menu { ${LONG} }`],
+]) {
+  test(`a checklist stays for ${name}`, async () => {
+    const page = await openWithChecklist(html, css);
+    await page.locator("#file").click();
+    assert.equal(await showsChecklist(page), true);
+  });
+}

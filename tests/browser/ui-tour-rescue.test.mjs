@@ -54,6 +54,8 @@ const ringIsOn = (page, selector) =>
     return ring && Math.abs(ring.x + 6 - target.x) < 1 && Math.abs(ring.y + 6 - target.y) < 1;
   });
 
+const missing = async () => (await live.node.api.call("GET", `/v1/campaigns/${live.idOf()}`)).body.totals.missing.join();
+
 const recorded = (step, ...$stops) => live.reaches({ step, data: { $stops } });
 
 test("a closed menu repeats the stop that opens it, also after a reload", async () => {
@@ -119,7 +121,6 @@ test("Next on a repeated stop shows the awaited one, which moves to its target",
 
 test("a missing target counts in the totals until the user moves on", async () => {
   const page = await open([WELCOME, LATE, { ...EXPORT, optional: true }, LAST], { closable: false });
-  const missing = async () => (await live.node.api.call("GET", `/v1/campaigns/${live.idOf()}`)).body.totals.missing.join();
   await press(page, "next");
   await sees(page, LATE.title);
   assert.equal(await page.locator("engage-view [name=close]").count(), 0);
@@ -194,7 +195,7 @@ for (const [name, show, hide, inside] of [
     await press(page, "next");
     await sees(page, "Behind it");
     await press(page, "next");
-    await live.reaches({ state: "completed", data: { $stops: ["seen", "missing", "seen", "missing"] } });
+    await live.reaches({ state: "completed", data: { $stops: ["seen", "missing", "seen", "seen"] } });
   });
 }
 
@@ -260,4 +261,132 @@ test("an earlier event does not advance a tour that returns from another tab", a
   }
   await page.evaluate(() => engage.track("saved"));
   await sees(page, LAST.title);
+});
+
+const LINK = { title: "The link", target: "#away", where: "*/start" };
+const ROUTER = `${SCRIPT} away.onclick = (click) => { click.preventDefault(); history.pushState(null, "", away.href); };`;
+
+for (const [name, script] of Object.entries({ "a page load": SCRIPT, "a route change": ROUTER })) {
+  test(`a click on the target keeps the tour through ${name}, on that page only`, async () => {
+    const page = await open([OPEN_MENU, LINK, LAST], {}, { path: "/start", script });
+    await page.locator("#more").click();
+    await ringIsOn(page, "#away");
+    await page.locator("#away").click();
+    await page.waitForURL(/away/);
+    await until("the card has lost its target", async () => (await page.locator("engage-view .ring").boundingBox())?.x < 0);
+    await sees(page, LINK.title);
+    await visit(page, "other");
+    await assertHidden(page);
+    await visit(page, "away");
+    await press(page, "next");
+    await sees(page, LAST.title);
+    await recorded(2, "seen", "seen", "seen");
+  });
+}
+
+test("a click on the first stop's target keeps the tour", async () => {
+  const page = await open([LINK, LAST], { delay: 1 }, { path: "/start" });
+  await page.locator("#away").click();
+  await page.waitForURL(/away/);
+  await press(page, "next");
+  await sees(page, LAST.title);
+});
+
+test("a click on the target does not keep a tour that waits", async () => {
+  const page = await open([LINK, LAST], { if_missing: "wait" }, { path: "/start" });
+  await page.locator("#away").click();
+  await page.waitForURL(/away/);
+  await assertHidden(page);
+});
+
+for (const [name, leave] of Object.entries({
+  "another link": (page) => page.locator("#away").click(),
+  "a later navigation": (page) => page.clock.fastForward(5000).then(() => visit(page, "away")),
+})) {
+  test(`a click on a target that opens no page does not make the tour follow ${name}`, async () => {
+    const page = await open([{ ...LINK, target: "#field" }, LAST], {}, { path: "/start" });
+    await page.locator("#field").click();
+    await leave(page);
+    await page.waitForURL(/away/);
+    await assertHidden(page);
+  });
+}
+
+/** Lists the steps that the page reports as missing from now on. */
+async function watchReports(page) {
+  await page.waitForFunction(() => window.engage?.deliveries.length === 1);
+  await page.evaluate(() => {
+    window.reports = [];
+    engage.on("message", ({ message }) => message.missing && reports.push(message.missing));
+  });
+  return () => page.evaluate(() => reports);
+}
+
+for (const record_stops of [true, false]) {
+  test(`a target that was seen is not missing after a reload, with record_stops: ${record_stops}`, async () => {
+    const page = await open([WELCOME, LATE, { ...EXPORT, if_missing: "wait" }], { record_stops });
+    await page.evaluate(() => (late.hidden = false));
+    await press(page, "next");
+    await ringIsOn(page, "#late");
+    await page.reload();
+    const reports = await watchReports(page);
+    await sees(page, LATE.title);
+    await pass(page, 6000);
+    await press(page, "next");
+    await pass(page, 6000);
+    await until("the next target counts as missing", async () => (await missing()) === "0,0,1");
+    assert.deepEqual(await reports(), [3]);
+  });
+}
+
+test("a target that appears late no longer counts as missing", async () => {
+  const page = await open([WELCOME, LATE]);
+  await press(page, "next");
+  await sees(page, LATE.title);
+  await pass(page, 5000);
+  await until("the target counts as missing", async () => (await missing()) === "0,1");
+  await page.evaluate(() => (late.hidden = false));
+  await recorded(1, "seen", "seen");
+  assert.equal(await missing(), "0,0");
+});
+
+test("only a target that exists behind a dialog is not missing, also on an inert page", async () => {
+  const behind = { title: "Behind it", target: "#more" };
+  const page = await open([WELCOME, { title: "In the dialog", target: "#save" }, behind, LATE]);
+  const reports = await watchReports(page);
+  await press(page, "next");
+  await page.evaluate(() => {
+    backdrop.hidden = box.hidden = false;
+    more.inert = late.inert = true;
+  });
+  await ringIsOn(page, "#save");
+  for (const { title } of [behind, LATE]) {
+    await press(page, "next");
+    await sees(page, title);
+    await pass(page, 6000);
+  }
+  await until("the last target counts as missing", async () => (await missing()) === "0,0,0,1");
+  await recorded(3, "seen", "seen", "seen", "missing");
+  assert.deepEqual(await reports(), [4]);
+});
+
+test("a filled quota closes a tour that was only seen, but not one that was begun", async () => {
+  const tour = { kind: "tour", record_stops: true, stops: [WELCOME, { title: "Second" }, LAST] };
+  await live.put(tour, { stop_after: { completed: 1 } });
+  const id = live.idOf();
+  const pages = [];
+  for (const user of ["watching", "begun", "finished"]) {
+    live.user = `${user}-${id}`;
+    pages.push(await live.open());
+    await until("the first stop is recorded", async () => (await live.node.api.delivery(live.user, id))?.data);
+  }
+  const [watching, begun, finished] = pages;
+  await press(begun, "next");
+  for (const { title } of tour.stops) {
+    await sees(finished, title);
+    await press(finished, "next");
+  }
+  await heading(watching, WELCOME.title).waitFor({ state: "hidden" });
+  await press(begun, "next");
+  await sees(begun, LAST.title);
 });

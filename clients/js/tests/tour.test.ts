@@ -107,6 +107,20 @@ test("a card takes its side if it fits, and leaves the target's list free", () =
   }
 });
 
+test("a card in a dialog covers as few buttons as it can, and then as few fields", () => {
+  const button = (left: number, top: number) => ({ area: area(left, top, 80, 30), isButton: true });
+  const field = (top: number) => ({ area: area(0, top, 200, 30), isButton: false });
+  for (const [controls, top] of [
+    [[], 250],
+    [[button(0, 280)], 500],
+    [[button(0, 560)], 0],
+    [[button(0, 560), field(10)], 250],
+    [[button(0, 560), button(0, 10), field(260), field(300)], 250],
+  ] as const) {
+    assert.deepEqual(positionCard({ width: 200, height: 100, bounds: area(0, 0, 200, 600), controls }), { left: 0, top });
+  }
+});
+
 test("a backdrop is neither opaque nor invisible", () => {
   for (const [backgroundColor, opacity, backdropFilter, expected] of [
     ["rgba(0, 0, 0, 0.8)", "1", "none", true],

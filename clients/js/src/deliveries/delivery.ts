@@ -54,6 +54,9 @@ const CLOSING_MS = 2000;
 
 type Changing = { -readonly [Name in keyof ViewDelivery]: ViewDelivery[Name] };
 
+/** A tour with `record_stops` has data from its first showing on, which is no input of the user. */
+const hasAnswers = (data: unknown): boolean => data !== null && Object.keys(Object(data)).join() !== "$stops";
+
 export function createDelivery(message: OfferMessage, shower: Shower): Shown {
   const { id, window, step, steps, settle_on } = message;
   const abort = new AbortController();
@@ -70,7 +73,7 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
     Object.assign(delivery, offeredOf((message = next)));
   };
 
-  const hasInput = (): boolean => isStarted || message.step > 1 || message.data !== null;
+  const hasInput = (): boolean => isStarted || message.step > 1 || hasAnswers(message.data);
 
   /** Over a stream, answers and news come on two ways, and the older may be the later. */
   const reach = (step: number): void => void (delivery.confirmed = Math.max(step, delivery.confirmed));

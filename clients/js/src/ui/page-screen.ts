@@ -92,7 +92,8 @@ const isExcluded = (item: Item, path: string): boolean =>
 function startsOn(item: Item, path: string): boolean {
   const payload = payloadOf(item);
   if (isExcluded(item, path)) return false;
-  return payload.kind === "tour" ? isStopOn(payload, 0, path) : belongs(payload.where, path);
+  if (payload.kind !== "tour") return belongs(payload.where, path);
+  return isStopOn(payload, 0, path) || !!item.view.hasFollowedClick?.();
 }
 
 export function createPageScreen(context: PageContext): Screen {

@@ -15,6 +15,7 @@ import { isolateViews } from "./frame/events.ts";
 import { createPanel } from "./frame/panel.ts";
 import { watchActivity } from "./host-page/activity.ts";
 import { watchLaterPages } from "./host-page/later-pages.ts";
+import { watchMenuInput } from "./host-page/menus.ts";
 import { routeLinks } from "./host-page/navigation.ts";
 import { watchPageChanges } from "./host-page/page-changes.ts";
 import { isPicker, loadPicker } from "./load-picker.ts";
@@ -202,6 +203,7 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
   for (const type of INPUT_EVENTS) addEventListener(type, onInput, { capture: true, passive: true, signal });
   isolateViews(signal);
   watchPageChanges(signal);
+  watchMenuInput(signal);
   if (navigate) routeLinks(navigate, signal);
   const activity = watchActivity(engage, refresh, signal);
   const laterPages = watchLaterPages(engage);

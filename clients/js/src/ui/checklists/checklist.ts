@@ -4,6 +4,7 @@
 import { createMemory } from "./checklist-memory.ts";
 import { icon, link, make, redraw } from "../frame/dom.ts";
 import { makeWay } from "./make-way.ts";
+import { createMenuWatch } from "../host-page/menus.ts";
 import type { Checklist, ChecklistItem } from "../content/payload.ts";
 import type { Speech } from "../content/speech.ts";
 import { openPage } from "../tours/tour-pages.ts";
@@ -30,6 +31,7 @@ export function createChecklist(stage: Stage): View {
   const storedTicks = (): string[] => Object.entries(subject.data ?? {}).flatMap(([id, tick]) => (tick === true ? id : []));
   // The server ticks items with `request` itself, also before the checklist is shown. Other ticks come from an ack.
   let isSeen = stage.isPreview || payload().items.some(({ id, request }) => request === undefined && storedTicks().includes(id));
+  const menus = createMenuWatch();
   let isDone = false;
   let isDismissed = false;
   /** The item whose campaign did not open, and the reason. */
@@ -87,7 +89,7 @@ export function createChecklist(stage: Stage): View {
   }
 
   function uncoverPage(): void {
-    if (innerWidth <= PHONE_MAX_PX && !isDone) setCollapsed(true);
+    if (matchMedia(`(max-width: ${PHONE_MAX_PX}px)`).matches && !isDone) setCollapsed(true);
   }
 
   function activate(item: ChecklistItem): void {
@@ -171,8 +173,12 @@ export function createChecklist(stage: Stage): View {
   return {
     draw,
     spot: onPages(subject),
-    stand: () => makeWay(panel.element),
-    lead: () => isCollapsed && setCollapsed(false),
+    stand: () => makeWay(panel.element, subject.urgent ? [] : menus.findOpen()),
+    lead() {
+      // The user may have requested the checklist from a menu that stays open.
+      menus.reset();
+      if (isCollapsed) setCollapsed(false);
+    },
     refresh(wasSeen) {
       isSeen ||= wasSeen;
       refresh();

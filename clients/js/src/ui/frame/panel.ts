@@ -4,7 +4,7 @@
 import { heading, listen, make, STEP_EVENT } from "./dom.ts";
 import { createLock, type Lock } from "./lock.ts";
 import { isOpenPopover } from "../host-page/overlays.ts";
-import type { Slot, Theme } from "../content/payload.ts";
+import type { Side, Slot, Theme } from "../content/payload.ts";
 import { createPush, type Push } from "../host-page/push.ts";
 import { focused } from "../host-page/target.ts";
 import { createGuard, isComposing } from "./slips.ts";
@@ -39,6 +39,18 @@ const OURS = ["keydown", "keypress", "keyup", "input", "focusin"];
 /** The app's scroll lock would cancel these. */
 const SCROLLING = ["wheel", "touchmove"];
 
+const VIEWPORT_EVENTS = ["resize", "scroll"];
+
+/**
+ * Returns how far the window extends beyond each edge of the screen. On a phone, a page that is wider than the screen
+ * enlarges the window, to which fixed elements are positioned. Media queries still get the screen's width.
+ */
+function offScreen({ offsetLeft, offsetTop, width, height }: VisualViewport): Record<Side, number> {
+  const isEnlarged = matchMedia(`(max-width: ${innerWidth - 2}px)`).matches;
+  if (!isEnlarged) return { top: 0, right: 0, bottom: 0, left: 0 };
+  return { top: offsetTop, right: innerWidth - width - offsetLeft, bottom: innerHeight - height - offsetTop, left: offsetLeft };
+}
+
 /** An element with a shadow root of its own, in which the page's styles have no say. */
 export function createHost(): readonly [HTMLElement, ShadowRoot] {
   const host = document.createElement("engage-view");
@@ -61,6 +73,7 @@ export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Sp
   let outside: HTMLElement | null = null;
   let theme: Theme | undefined;
   let push: Push | undefined;
+  let fittedWidth = 0;
   /** The visible part: a tour's card, or else the element itself. */
   const surface = (): Element => element.querySelector(".card") ?? element;
   const guard = isInline ? undefined : createGuard(element, () => getComputedStyle(surface()).visibility === "visible", drawn);
@@ -93,9 +106,11 @@ export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Sp
 
   /** A phone's keyboard covers the page, and not every browser makes the page smaller by it. Who has zoomed in sees a part of the page: that is no keyboard. */
   const fit = (): void => {
+    fittedWidth = innerWidth;
     if (!sight || sight.scale > 1.01) return;
     element.style.setProperty("--height", `${sight.height}px`);
     element.style.setProperty("--keyboard", `${Math.max(0, innerHeight - sight.height - sight.offsetTop)}px`);
+    for (const [side, length] of Object.entries(offScreen(sight))) element.style.setProperty(`--off-${side}`, `${length}px`);
   };
 
   return {
@@ -106,6 +121,8 @@ export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Sp
       return isOpen;
     },
     open(parent) {
+      // No event reports that the page's content has enlarged the window.
+      if (isOpen && innerWidth !== fittedWidth) fit();
       // The browser closes a popover when the app moves one of its ancestors.
       const wasClosed = !!element.popover && !isOpenPopover(element);
       if (isOpen && host.parentNode === parent && !wasClosed) return;
@@ -116,7 +133,7 @@ export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Sp
       // The page's properties can be read only now.
       applyTheme(element, theme);
       fit();
-      sight?.addEventListener("resize", fit);
+      for (const type of VIEWPORT_EVENTS) sight?.addEventListener(type, fit);
       if (isModal) {
         // Where something has taken it off the page, it is no longer modal, and yet open.
         element.removeAttribute("open");
@@ -146,7 +163,7 @@ export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Sp
       guard?.leave();
       setPushing(false);
       element.classList.remove("yielding");
-      sight?.removeEventListener("resize", fit);
+      for (const type of VIEWPORT_EVENTS) sight?.removeEventListener(type, fit);
       const hadFocus = !isModal && root.activeElement;
       if (isModal) (element as HTMLDialogElement).close();
       host.remove();

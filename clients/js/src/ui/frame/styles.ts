@@ -22,10 +22,11 @@ const STYLES = `
   --round: var(--engage-radius, var(--theme-radius, 14px));
   --small: min(var(--round), 9px);
   --gap: 20px;
+  --off-top: 0px; --off-right: 0px; --off-bottom: 0px; --off-left: 0px;
   color-scheme: var(--theme-scheme);
 }
 .panel {
-  position: fixed; z-index: 2147483000; inset: auto; margin: 0; padding: 0; overflow: hidden;
+  position: fixed; z-index: 2147483000; inset: auto; margin: var(--off-top) var(--off-right) 0 var(--off-left); padding: 0; overflow: hidden;
   width: auto; height: auto; max-width: none; max-height: calc(var(--height, 100vh) - 2 * var(--gap));
   display: flex; flex-direction: column;
   border: 1px solid var(--line); border-radius: var(--round); background: var(--back); color: var(--text);
@@ -34,7 +35,7 @@ const STYLES = `
   text-align: start; pointer-events: auto; -webkit-font-smoothing: antialiased; -webkit-text-size-adjust: 100%;
 }
 .corner { bottom: calc(var(--gap) + var(--keyboard, 0px) + env(safe-area-inset-bottom)); inset-inline-end: var(--gap); width: 384px; }
-.center { inset: 0 0 var(--keyboard, 0px); margin: auto; width: min(460px, 100vw - 32px); height: fit-content; }
+.center { inset: var(--off-top) var(--off-right) var(--keyboard, 0px) var(--off-left); margin: auto; width: min(460px, 100vw - 32px); height: fit-content; }
 .wide:where(.corner, .center) { width: min(600px, 100vw - 32px); }
 .top, .bottom { inset-inline: 0; border-width: 0 0 1px; border-radius: 0; max-height: calc(var(--height, 100vh) * .8); }
 .top { top: 0; padding-top: env(safe-area-inset-top); }
@@ -189,7 +190,7 @@ h2:focus-visible { outline: 0; }
 /* A checklist takes the corner that the other views leave free. */
 .checklist {
   --below: max(var(--bottom-banner, 0px), env(safe-area-inset-bottom));
-  bottom: calc(var(--gap) + var(--below)); inset-inline-start: var(--gap); width: 340px;
+  bottom: calc(var(--gap) + var(--below) + var(--off-bottom)); inset-inline-start: var(--gap); width: 340px;
   max-height: calc(var(--height, 100vh) - 2 * var(--gap) - var(--below) - var(--top-banner, 0px));
 }
 .checklist.collapsed { inset-inline-end: auto; width: fit-content; max-width: min(340px, 100vw - 2 * var(--gap)); border: 0; overflow: visible; }

@@ -22,6 +22,7 @@ export type Subject = Pick<Delivery, "payload" | "data" | "nextStep" | "steps" |
   markStarted?(): void;
   resume?(reason: { readonly missing: number }): boolean;
   readonly requested?: boolean | undefined;
+  readonly urgent?: boolean | undefined;
 };
 
 /** What is around a view. */
@@ -61,6 +62,8 @@ export interface View {
   about?(): Element | undefined;
   /** Returns the current step once its target has been absent for too long. `path` is false while that time does not count. */
   missingStep?(path: string | false): number | undefined;
+  /** Whether a tour belongs on this page because a click on its target has opened it. */
+  hasFollowedClick?(): boolean;
   /** Called when it first appears. Returns whether it has sent the ack for that itself. */
   acknowledge?(): boolean;
   /** It stands there, and goes where it belongs. */

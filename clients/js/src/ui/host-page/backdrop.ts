@@ -91,6 +91,14 @@ export function findBackdrop(): Element | undefined {
   return backdrop;
 }
 
+/** Returns the controls of an overlay that are in the window. */
+export function findControlsOf(overlay: Element): Element[] {
+  const inWindow = findAll(CONTROLS).filter(middleOf);
+  const inside = inWindow.filter((control) => isWithin(control, overlay));
+  if (inside.length > 0 || overlay !== backdrop) return inside.filter(isRendered);
+  return inWindow.slice(-CONTROL_CHECKS_MAX).filter((control) => orderOf(control, overlay) > 0);
+}
+
 /** Whether an element is part of an overlay. The box of a dialog is often a sibling of its backdrop. */
 export function isInOverlay(element: Element, overlay: Element): boolean {
   const isAbove = (one: Element): boolean => (one === element || getComputedStyle(one).position !== "static") && orderOf(one, overlay) > 0;

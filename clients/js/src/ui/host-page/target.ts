@@ -44,12 +44,18 @@ export function focused({ activeElement }: DocumentOrShadowRoot = document): Ele
 }
 
 /** Whether an element has a box of its own. Text for screen readers is kept in a box of one pixel. */
-export const isRendered = (element: Element): boolean => {
+export const isDisplayed = (element: Element): boolean => {
   const { width, height } = element.getBoundingClientRect();
   if (!width || !height || (width <= 1 && height <= 1) || element.checkVisibility?.() === false) return false;
-  // A modal dialog escapes the inertness of its ancestors.
-  return getComputedStyle(element).visibility === "visible" && !closest(element, (one) => one.matches("[inert],:modal"))?.matches("[inert]");
+  return getComputedStyle(element).visibility === "visible";
 };
+
+/** Whether an element is displayed and not inert. A modal dialog escapes the inertness of its ancestors. */
+export const isRendered = (element: Element): boolean =>
+  isDisplayed(element) && !closest(element, (one) => one.matches("[inert],:modal"))?.matches("[inert]");
+
+/** Whether an element is outside the page's flow, as a list or a menu is. */
+export const isFloating = (element: Element): boolean => /absolute|fixed/.test(getComputedStyle(element).position);
 
 /** Returns the elements that match a selector: first those of the page, then those in open shadow roots. */
 export function findAll(selector: string): Element[] {

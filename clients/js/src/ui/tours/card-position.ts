@@ -15,6 +15,11 @@ interface Point {
   readonly top: number;
 }
 
+export interface Control {
+  readonly area: Area;
+  readonly isButton: boolean;
+}
+
 export interface Layout {
   readonly width: number;
   readonly height: number;
@@ -24,6 +29,8 @@ export interface Layout {
   readonly side?: Side | undefined;
   /** The target's open list. */
   readonly popup?: Area | undefined;
+  /** The controls of the app's dialog, if the card is in one and has no target. */
+  readonly controls?: readonly Control[] | undefined;
 }
 
 /** The distance from the card to the target. */
@@ -41,18 +48,34 @@ const union = (one: Area, other: Area): Area => ({
   bottom: Math.max(one.bottom, other.bottom),
 });
 
+const areaAt = ({ left, top }: Point, width: number, height: number): Area => ({ left, top, right: left + width, bottom: top + height });
+
+/** Returns the place that covers the fewest of a dialog's buttons, and then of its fields. The edges come first. */
+function besideControls({ width, height, bounds }: Layout, centered: Point, controls: readonly Control[]): Point {
+  const lefts = [centered.left, Math.max(bounds.right - width, bounds.left), bounds.left];
+  const tops = [Math.max(bounds.bottom - height, bounds.top), bounds.top, centered.top];
+  const places = tops.flatMap((top) => lefts.map((left) => ({ left, top })));
+  const rated = places.map((point) => {
+    const covered = controls.filter(({ area }) => overlaps(area, areaAt(point, width, height)));
+    return { point, buttonCount: covered.filter(({ isButton }) => isButton).length, controlCount: covered.length };
+  });
+  rated.sort((one, other) => one.buttonCount - other.buttonCount || one.controlCount - other.controlCount);
+  return rated[0]?.point ?? centered;
+}
+
 /**
  * Returns the card's position: on the first side where it fits and leaves the target's list free, or else at an edge of
- * the window. Without a target, the card is centered.
+ * the window. Without a target, the card is centered, unless it is in a dialog.
  */
-export function positionCard({ width, height, bounds, target, side, popup }: Layout): Point {
+export function positionCard(layout: Layout): Point {
+  const { width, height, bounds, target, side, popup, controls } = layout;
   const [maxLeft, maxTop] = [bounds.right - width, bounds.bottom - height];
   const { left, top, right, bottom } = target ?? bounds;
   const centered = {
     left: Math.max(bounds.left, Math.min((left + right - width) / 2, maxLeft)),
     top: Math.max(bounds.top, Math.min((top + bottom - height) / 2, maxTop)),
   };
-  if (!target) return centered;
+  if (!target) return controls?.length ? besideControls(layout, centered, controls) : centered;
 
   const beside = (area: Area): Point[] => {
     const places: Record<Side, [fits: boolean, Point]> = {
@@ -67,7 +90,7 @@ export function positionCard({ width, height, bounds, target, side, popup }: Lay
   const atBottom = { ...centered, top: Math.max(maxTop, bounds.top) };
   const usual = beside(target);
   const isFree = (point: Point): boolean => {
-    const card = { ...point, right: point.left + width, bottom: point.top + height };
+    const card = areaAt(point, width, height);
     return !!popup && !overlaps(card, popup) && !overlaps(card, target);
   };
   const free = popup && [...usual, ...beside(union(target, popup)), atBottom, { ...centered, top: bounds.top }].find(isFree);

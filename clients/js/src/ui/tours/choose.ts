@@ -3,8 +3,10 @@
  */
 import { hasLabel } from "./label.ts";
 import type { Stop } from "../content/payload.ts";
+import { isInOverlay } from "../host-page/backdrop.ts";
+import { topOverlay } from "../host-page/overlays.ts";
 import { reachOf, visibleBox } from "../host-page/sight.ts";
-import { findAll, isRendered } from "../host-page/target.ts";
+import { findAll, isDisplayed, isRendered, openModal } from "../host-page/target.ts";
 
 /** The most matches that are compared. A selector may match every row of a long table. */
 const CANDIDATES_MAX = 50;
@@ -19,6 +21,14 @@ export type Locator = Pick<Stop, "target" | "label">;
 export function findMatches({ target, label }: Locator): Element[] {
   const matches = typeof target === "string" ? findAll(target) : [];
   return label && matches.length > 1 ? matches.filter(hasLabel(label)) : matches;
+}
+
+/** Whether a stop's target is on the page behind the app's dialog, which may have made that page inert. */
+export function isBehindDialog(locator: Locator): boolean {
+  const overlay = topOverlay(openModal());
+  if (!overlay) return false;
+  const displayed = findMatches(locator).filter(isDisplayed).slice(0, CANDIDATES_MAX);
+  return displayed.some((match) => !isInOverlay(match, overlay) && reachOf(match) > 0);
 }
 
 function isMatch(element: Element, { target, label }: Locator): boolean {

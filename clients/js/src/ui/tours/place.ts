@@ -11,7 +11,7 @@ const [EDGE, RING] = [12, 6];
 const CRAMPED_HEIGHT = 200;
 
 /** Puts the card where {@link positionCard} decides, and the ring around `highlight` or out of sight. */
-export function place(card: HTMLElement, ring: HTMLElement, layout: Pick<Layout, "target" | "side" | "popup">, highlight?: Box): void {
+export function place(card: HTMLElement, ring: HTMLElement, layout: Pick<Layout, "target" | "side" | "popup" | "controls">, highlight?: Box): void {
   const layer = card.parentElement as HTMLElement;
   const origin = layer.getBoundingClientRect();
   // Boxes are measured in viewport pixels, but the page's CSS `zoom` scales the lengths that are set here.

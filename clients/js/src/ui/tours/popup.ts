@@ -1,11 +1,15 @@
 /**
- * Finds the list or menu that belongs to a tour's target, so that the card can leave it free.
+ * Finds what a tour's card leaves free: the list or menu of its target, or the controls of the dialog that it is in.
  */
+import { findControlsOf } from "../host-page/backdrop.ts";
+import { controlledBy } from "../host-page/menus.ts";
 import { pageVersion } from "../host-page/page-changes.ts";
 import { type Box, isWithin, stackAt } from "../host-page/sight.ts";
-import { closest, isRendered } from "../host-page/target.ts";
+import { closest, isFloating, isRendered } from "../host-page/target.ts";
+import type { Control } from "./card-position.ts";
 
 const LIST = "[role=listbox],[role=menu]";
+const BUTTON = "a,button,[role=button],[type=submit],[type=button]";
 
 /** A list opens within this distance of its control. */
 const REACH = 16;
@@ -13,7 +17,6 @@ const REACH = 16;
 /** Returns the floating elements directly below and above the target. */
 function floatingBeside(target: Element): Element[] {
   const { left, width, top, bottom } = target.getBoundingClientRect();
-  const isFloating = (one: Element): boolean => /absolute|fixed/.test(getComputedStyle(one).position);
   return [bottom + REACH, top - REACH].flatMap((y) => {
     const hit = stackAt(left + width / 2, y).find((one) => !closest(one, ({ localName }) => localName === "engage-view"));
     const floating = closest(hit, isFloating);
@@ -24,8 +27,7 @@ function floatingBeside(target: Element): Element[] {
 /** Returns the elements that the target, or a control in it, has expanded. */
 function expandedBy(target: Element): Element[] {
   const control = target.closest("[aria-expanded=true]") ?? target.querySelector("[aria-expanded=true]");
-  const ids = (control?.getAttribute("aria-controls") ?? control?.getAttribute("aria-owns"))?.split(/\s+/) ?? [];
-  return ids.flatMap((id) => (target.getRootNode() as Document).getElementById(id) ?? []);
+  return control ? controlledBy(control) : [];
 }
 
 /**
@@ -45,5 +47,15 @@ export function watchPopup(target: Element, hasSide: boolean): () => Box | undef
       popup = candidates.find((one): one is Element => !!one && isRendered(one));
     }
     return popup && isRendered(popup) ? popup.getBoundingClientRect() : undefined;
+  };
+}
+
+/** Returns a function that measures the controls of a dialog. It searches again only after the page has changed. */
+export function watchControls(): (dialog: Element) => Control[] {
+  let searched: { readonly dialog: Element; readonly version: number; readonly controls: Element[] } | undefined;
+  return (dialog) => {
+    const version = pageVersion();
+    if (searched?.dialog !== dialog || searched.version !== version) searched = { dialog, version, controls: findControlsOf(dialog) };
+    return searched.controls.map((control) => ({ area: control.getBoundingClientRect(), isButton: control.matches(BUTTON) }));
   };
 }

@@ -6,9 +6,10 @@ import type { Tour } from "../content/payload.ts";
 /** `repeat` shows the previous stop again, and `detach` shows the current stop without a target. */
 export type Rescue = "repeat" | "detach";
 
+export const showsIfMissing = (tour: Tour, index: number): boolean => (tour.stops[index]?.if_missing ?? tour.if_missing) === "show";
+
 /** Whether the stop at `index` gets a rescue, once the user has finished this many stops. */
-export const allowsRescue = (tour: Tour, index: number, finished: number): boolean =>
-  finished > 0 && (tour.stops[index]?.if_missing ?? tour.if_missing) === "show";
+export const allowsRescue = (tour: Tour, index: number, finished: number): boolean => finished > 0 && showsIfMissing(tour, index);
 
 export interface PageFacts {
   readonly isNamedByStop: boolean;

@@ -48,7 +48,8 @@ export function createRescuer(trail: Trail): Rescuer {
 
   function choose({ stop, previous, path, page, placePrevious }: StuckStop): ReturnType<Rescuer["find"]> {
     const facts = { isNamedByStop: namesPage(stop, path), isOnTrail: trail.has(page), isNamedByPreviousStop: namesPage(previous, path) };
-    if (!isRescuePage(facts)) return undefined;
+    const isOpenedByTarget = trail.isOpenedByTarget(page);
+    if (!isOpenedByTarget && !isRescuePage(facts)) return undefined;
     const overlay = topOverlay(openModal());
     const placement: Placement = previous ? placePrevious() : [];
     const [, target] = placement;
@@ -56,7 +57,8 @@ export function createRescuer(trail: Trail): Rescuer {
       isBlocked: !!overlay || !isFree([document.documentElement]),
       wasPreviousStopInOverlay: !!overlay && (overlay === finishedIn || (!!target && isInOverlay(target, overlay))),
       canClickAgain: previous?.advance === "click" && !!target && !target.matches(":disabled,[aria-disabled=true]") && isFree(placement),
-      hasDeclined: trail.hasDeclined(),
+      // A user who has clicked the awaited target is not sent back to the previous stop.
+      hasDeclined: isOpenedByTarget || trail.hasDeclined(),
     });
     return rescue === "repeat" ? [rescue, ...placement] : rescue && [rescue, overlay ?? document.documentElement, overlay];
   }

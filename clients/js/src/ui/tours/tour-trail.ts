@@ -1,16 +1,26 @@
 /**
  * Remembers, for this tab, the page on which a tour's previous stop was finished and the page that this opened.
+ * It also remembers whether the current stop was seen, and the page that a click on its target opened.
  *
  * A navigation counts as caused by the stop if it starts before the next card appears and before any further input. If
  * the app takes longer to navigate, only a page that the next stop names gets a rescue.
  */
 
+/** A click on a target that has opened no page within this time does not cause a later navigation. */
+const CLICK_OPENS_WITHIN_MS = 5000;
+
 interface State {
   /** Identifies the delivery and its number of finished stops. */
   readonly position: string;
-  readonly pages: readonly [finishedOn: string, opened?: string];
+  /** Empty if the trail has not started in this tab. */
+  readonly pages: readonly [finishedOn?: string, opened?: string];
   readonly isOpening: boolean;
   readonly hasDeclined: boolean;
+  /** The position of the furthest stop that has appeared at its target. */
+  readonly seenStop?: number | undefined;
+  /** The page on which the current stop's target was last clicked. */
+  readonly clickedOn?: string;
+  readonly openedByTarget?: string;
 }
 
 export interface Trail {
@@ -20,7 +30,12 @@ export interface Trail {
   hasDeclined(): boolean;
   /** Starts a new trail on a page. */
   start(page: string, options: Partial<Pick<State, "isOpening" | "hasDeclined">>): void;
-  /** Adds the page if the previous stop has opened it. */
+  /** Records a click on a target that does not advance the tour. */
+  followClick(page: string): void;
+  isOpenedByTarget(page: string): boolean;
+  markSeen(stop: number): void;
+  hasSeen(stop: number): boolean;
+  /** Adds the page if the previous stop or a click on the target has opened it. */
   visit(page: string): void;
   /** Records that a card has appeared. */
   arrive(): void;
@@ -34,8 +49,11 @@ export function createTrail(id: string, position: () => string): Trail {
   let listening: AbortController | undefined;
   /** A slow page load may outlast the wait for the next card. */
   let isUnloading = false;
+  let clickTimer: ReturnType<typeof setTimeout> | undefined;
 
   const current = (): State | undefined => (state?.position === position() ? state : undefined);
+
+  const currentOrEmpty = (): State => current() ?? { position: position(), pages: [], isOpening: false, hasDeclined: false };
 
   function save(next: State | undefined): void {
     state = next;
@@ -52,8 +70,13 @@ export function createTrail(id: string, position: () => string): Trail {
     if (state?.isOpening) save({ ...state, isOpening: false });
   }
 
+  function arrive(): void {
+    if (!isUnloading) endOpening();
+  }
+
   function watchOpening(): void {
     listening?.abort();
+    clearTimeout(clickTimer);
     isUnloading = false;
     if (!state?.isOpening) return;
     listening = new AbortController();
@@ -75,17 +98,36 @@ export function createTrail(id: string, position: () => string): Trail {
   watchOpening();
 
   return {
-    has: (page) => current()?.pages.includes(page),
+    has(page) {
+      const { pages } = currentOrEmpty();
+      return pages.length > 0 ? pages.includes(page) : undefined;
+    },
     hasDeclined: () => !!current()?.hasDeclined,
     start(page, { isOpening = false, hasDeclined = false }) {
-      save({ position: position(), pages: [page], isOpening, hasDeclined });
+      save({ position: position(), pages: [page], isOpening, hasDeclined, seenStop: current()?.seenStop });
       watchOpening();
     },
+    followClick(page) {
+      save({ ...currentOrEmpty(), isOpening: true, clickedOn: page });
+      watchOpening();
+      clickTimer = setTimeout(arrive, CLICK_OPENS_WITHIN_MS);
+    },
+    isOpenedByTarget: (page) => current()?.openedByTarget === page,
+    markSeen(stop) {
+      const known = currentOrEmpty();
+      if (stop > (known.seenStop ?? -1)) save({ ...known, seenStop: stop });
+    },
+    hasSeen: (stop) => current()?.seenStop === stop,
     visit(page) {
       const known = current();
-      if (known?.isOpening && !known.pages.includes(page)) save({ ...known, pages: [known.pages[0], page] });
+      if (!known?.isOpening) return;
+      if (known.clickedOn === undefined) {
+        if (!known.pages.includes(page)) save({ ...known, pages: [known.pages[0] ?? page, page] });
+      } else if (page !== known.clickedOn && page !== known.openedByTarget) {
+        save({ ...known, openedByTarget: page });
+      }
     },
-    arrive: () => isUnloading || endOpening(),
+    arrive,
     clear: () => state && save(undefined),
   };
 }

@@ -3,18 +3,18 @@
  * screen free.
  */
 import { findBackdrop } from "../host-page/backdrop.ts";
-import { chooseTarget } from "./choose.ts";
+import { chooseTarget, isBehindDialog } from "./choose.ts";
 import { heading, make, redraw } from "../frame/dom.ts";
 import type { Stop, Tour } from "../content/payload.ts";
 import { place } from "./place.ts";
-import { watchPopup } from "./popup.ts";
+import { watchControls, watchPopup } from "./popup.ts";
 import { watchPresses } from "./press.ts";
 import { scrollToward, uncover, viewport, visibleBox } from "../host-page/sight.ts";
 import { closest, focused, openModal } from "../host-page/target.ts";
 import { cardContent } from "./tour-card.ts";
 import { isOwnPage, isStopOn, openPage, withPage } from "./tour-pages.ts";
 import { type Marks, readMarks, type StopEvent, withEvent } from "./tour-record.ts";
-import { allowsRescue, type Rescue } from "./tour-rescue.ts";
+import { allowsRescue, type Rescue, showsIfMissing } from "./tour-rescue.ts";
 import { createRescuer, isFree } from "./tour-rescuer.ts";
 import { createTrail } from "./tour-trail.ts";
 import type { Stage, View } from "../frame/view.ts";
@@ -92,6 +92,7 @@ export function createTour(stage: Stage): View {
   /** Only later events advance the stop. */
   let eventsBefore = Infinity;
   const trail = isPreview ? undefined : createTrail(`${subject.id}`, () => `${subject.window} ${highest}`);
+  const measureControls = watchControls();
   const rescuer = trail && createRescuer(trail);
 
   const payload = (): Tour => subject.payload as Tour;
@@ -138,6 +139,25 @@ export function createTour(stage: Stage): View {
     const before = readMarks(subject.data, marks);
     marks = withEvent(before, at, event);
     return marks !== before && recordsStops();
+  };
+
+  /** Records that the card has appeared. Returns whether the server lacks that. */
+  const recordCard = (): boolean => {
+    if (rescue && isTargetBehindDialog(here)) return rescue === "detach" && record("seen");
+    if (rescue === "repeat" || (rescue && stop().target)) return !wasSeen() && record("missing");
+    if (stop().target) trail?.markSeen(at);
+    return record("seen");
+  };
+
+  /** Whether the current stop has appeared, also on an earlier page or another device. */
+  const wasSeen = (): boolean => wasFocused || !!trail?.hasSeen(at) || readMarks(subject.data, marks)[at] === "seen";
+
+  const isTargetBehindDialog = (path: string): boolean => isOn(path, at) && isBehindDialog(stop());
+
+  /** Whether a click on the stop's target has opened this page. */
+  const hasFollowedClick = (): boolean => {
+    trail?.visit(page());
+    return !!trail?.isOpenedByTarget(page()) && showsIfMissing(payload(), at);
   };
 
   const startTrail = (options: { isOpening?: boolean; hasDeclined?: boolean }): void => {
@@ -239,7 +259,8 @@ export function createTour(stage: Stage): View {
     const visible = target && visibleBox(target);
     [wasVisible, placedAt] = [!!visible, now];
     measurePopup ??= target && watchPopup(target, !!drawnStop().side);
-    place(card, ring, { target: visible ?? target?.getBoundingClientRect(), side: drawnStop().side, popup: measurePopup?.() }, visible);
+    const controls = overlay && measureControls(overlay);
+    place(card, ring, { target: visible ?? target?.getBoundingClientRect(), side: drawnStop().side, popup: measurePopup?.(), controls }, visible);
   };
 
   const keepFocus = (): void => {
@@ -287,7 +308,7 @@ export function createTour(stage: Stage): View {
     // A target that scrolling did not reveal must not replace the rescue again.
     if (!rescue) failed = [];
     trail?.arrive();
-    if (record(rescue === "repeat" || (rescue && stop().target) ? "missing" : "seen") && isAcked) ack();
+    if (recordCard() && isAcked) ack();
     card.style.visibility = ring.style.visibility = "";
     look();
     wasDetached ||= rescue === "detach";
@@ -314,6 +335,20 @@ export function createTour(stage: Stage): View {
     return target;
   };
 
+  /** The element that may open another page without advancing the tour. */
+  const followedTarget = (): Element | undefined =>
+    panel.isOpen && drawnStop().advance !== "click" && showsIfMissing(payload(), at) ? target : undefined;
+
+  const watchTarget = (): (() => void) => {
+    // This order keeps a press that advances the tour from also counting for the next stop.
+    const stopFollowing = watchPresses(followedTarget, () => trail?.followClick(page()));
+    const stopAdvancing = watchPresses(pressTarget, () => go(drawnAt() + 1, true));
+    return () => {
+      stopFollowing();
+      stopAdvancing();
+    };
+  };
+
   const draw = (isNew = false): void => {
     at = Math.min(at, payload().stops.length - 1);
     const index = drawnAt();
@@ -322,7 +357,7 @@ export function createTour(stage: Stage): View {
   };
 
   catchUp();
-  hasStarted ||= trail?.has(page()) !== undefined;
+  hasStarted ||= trail?.has(page()) !== undefined || hasFollowedClick();
   // The page that a form opens may track its event before the tour arrives there.
   if (hasStarted) eventsBefore = earlierTours.has(subject.id) ? (activity?.count() ?? 0) : 0;
   earlierTours.add(subject.id);
@@ -347,11 +382,11 @@ export function createTour(stage: Stage): View {
     },
     spot(path) {
       here = path;
-      trail?.visit(page());
+      const mayRescue = hasFollowedClick() || allowsRescue(payload(), at, highest);
       const [own, beside] = spotOf(path, at);
       // A centered stop may explain the dialog that the stop before it has opened.
       const backdrop = stop().target || at === 0 ? undefined : findBackdrop();
-      const isStuck = allowsRescue(payload(), at, highest) && !isFree([own, beside ?? backdrop]);
+      const isStuck = mayRescue && !isFree([own, beside ?? backdrop]);
       if (!isStuck && isThere && !rescue) rescuer?.reset();
       const due = isStuck && rescuer?.find({ stop: stop(), previous: payload().stops[at - 1], path, page: page(), placePrevious: () => spotOf(path, at - 1) });
       const [next, spot, anchor] = due || [undefined, own, beside ?? backdrop];
@@ -376,11 +411,12 @@ export function createTour(stage: Stage): View {
       if (mayBeElsewhere || isOffPage(path)) openPage(withPage(payload(), at), path);
     },
     about: () => found ?? overlay,
+    hasFollowedClick,
     missingStep(waitingOn) {
       const path = rescue && panel.isOpen ? !document.hidden && here : waitingOn;
       const { target: selector, optional, href } = stop();
       // A stop that has appeared, or that only waits for a modal dialog to close, is not missing.
-      const isAbsent = path !== false && !wasFocused && selector && typeof selector === "string" && isStopOn(payload(), at, path) && !chooseTarget(stop(), undefined, failed);
+      const isAbsent = path !== false && !wasFocused && selector && typeof selector === "string" && isStopOn(payload(), at, path) && !chooseTarget(stop(), undefined, failed) && !isTargetBehindDialog(path);
       absentAt = isAbsent ? absentAt || performance.now() : 0;
       const absentMs = absentAt && performance.now() - absentAt;
       // The page that `href` names may still be loading.
@@ -390,7 +426,7 @@ export function createTour(stage: Stage): View {
         // The caller is in the middle of placing the views.
         queueMicrotask(skip);
       }
-      if (canSkip || absentMs <= MISSING_AFTER_MS) return undefined;
+      if (canSkip || absentMs <= MISSING_AFTER_MS || wasSeen()) return undefined;
       if (hasStarted && record("missing")) ack();
       if (rescue && panel.isOpen && !wasReported) {
         wasReported = true;
@@ -406,7 +442,7 @@ export function createTour(stage: Stage): View {
       if (!isReplaced) begin();
       if (frame) return;
       frame = requestAnimationFrame(follow);
-      stopWatching = watchPresses(pressTarget, () => go(drawnAt() + 1, true));
+      stopWatching = watchTarget();
     },
   };
 }
