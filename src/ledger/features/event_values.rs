@@ -1,7 +1,7 @@
 //! Keeps the recorded properties of the event that fired a trigger, for the delivery's response.
 //!
 //! The values pass from the trigger to the delivery. After it has settled, they stay while it takes late answers, but
-//! not beyond the retention of responses.
+//! not beyond the retention of responses. The response store gets them only with the user's first answer.
 //!
 //! A merge keeps the values of the delivery that stays. If both IDs began a delivery in the same millisecond, those
 //! have the same window, and the target's values apply.

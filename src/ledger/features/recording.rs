@@ -81,7 +81,13 @@ fn with_key_and_attributes(
         Some(property) => event_values::of(user, id, window)?.get(property),
         None => user.targeting()?.attributes.get(name),
     };
-    let recorded = campaign.spec().options.record.iter().filter_map(|name| Some((name.clone(), value(name)?.to_json())));
+    // No result lists a record without data, and nobody can delete it. `ResponseRecord::after` adds the values later.
+    let withholds_event_values = record.data.is_none() && context.settings.version.withholds_event_values();
+    let recorded = campaign.spec().options.record.iter().filter_map(|name| {
+        let value = value(name)?;
+        let is_withheld = withholds_event_values && name.starts_with(EVENT_PREFIX);
+        Some((name.clone(), if is_withheld { serde_json::Value::Null } else { value.to_json() }))
+    });
     let record = ResponseRecord { attributes: with_tags(user, recorded.collect()), ..record };
     let key = ResponseKey { campaign: campaign.number, user: context.user.clone(), window };
     Some(Response { key, record })

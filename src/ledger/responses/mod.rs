@@ -26,7 +26,10 @@ pub mod summary;
 pub(crate) mod topics;
 mod json;
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
 
 use self::import::Import;
 use super::model::{LedgerTime, Payload, State, UserId, VariantId, WindowId, impl_extensible};
@@ -75,7 +78,8 @@ pub struct ResponseRecord {
     /// The answers as JSON. A record without data is not a response: it only lets `/answers` list a user who dismissed
     /// or finished a survey without answering.
     pub data: Option<Payload>,
-    /// The user's tags when the response began, as a JSON object.
+    /// The user's tags and recorded values when the response began, as a JSON object. From rule version 13, event
+    /// values are `null` until the record has data.
     pub attributes: Option<Payload>,
     /// The revision of the engagement that the user answered, or 0 if unknown.
     pub revision: u64,
@@ -149,7 +153,26 @@ impl ResponseRecord {
             Cause::Server => (stored.at, stored.revision),
             Cause::Closing => (stored.at, self.revision),
         };
-        ResponseRecord { attributes: stored.attributes, started_at: stored.started_at, at, revision, ..self }
+        let attributes = self.fill_in_event_values(&stored).or(stored.attributes);
+        ResponseRecord { attributes, started_at: stored.started_at, at, revision, ..self }
+    }
+
+    /// Returns the stored attributes with their withheld event values, if it has any and this update is the first answer.
+    /// Earlier rules never store `null`, so their records do not change.
+    fn fill_in_event_values(&self, stored: &ResponseRecord) -> Option<Payload> {
+        if stored.data.is_some() || self.data.is_none() {
+            return None;
+        }
+        let mut fields: BTreeMap<String, Option<&RawValue>> = serde_json::from_slice(&stored.attributes.as_ref()?.0).ok()?;
+        if fields.values().all(Option::is_some) {
+            return None;
+        }
+        let current = self.attributes.as_ref().map_or_else(Vec::new, |attributes| json::fields(&attributes.0));
+        fields.retain(|name, value| {
+            *value = value.or_else(|| json::field(&current, name));
+            value.is_some()
+        });
+        serde_json::to_string(&fields).ok().map(|json| Payload(json.into()))
     }
 
     /// Returns the record as a duplicate. One that already is keeps the time of its last change.

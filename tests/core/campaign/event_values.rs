@@ -5,6 +5,7 @@ use std::sync::Arc;
 use engage::ledger::campaign::Change;
 use engage::ledger::campaign::options::OnRequest;
 use engage::ledger::campaign::team::{Retention, TeamSettings};
+use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::TrackReply;
 use engage::ledger::model::time::LedgerTime;
 use engage::ledger::model::version::Version;
@@ -146,4 +147,40 @@ fn deletion_retention_erasure_and_archiving_free_the_values() {
         harness.advance(DAY);
         assert!(!is_stored(&harness, "firing"), "{command:?}");
     }
+}
+
+/// Returns a user whose phone holds the survey, with event values.
+fn asked(version: Version) -> Harness {
+    let mut spec = triggered(1, 0);
+    spec.options.record = vec!["$event.agent".to_owned()];
+    let mut harness = Harness::with_version(version, Settings::default());
+    put(&mut harness, spec);
+    harness.attach("phone");
+    close_ticket(&mut harness, "firing");
+    harness
+}
+
+fn stored_attributes(harness: &Harness) -> Vec<String> {
+    store_of(harness).values().map(|record| text(record.attributes.as_ref())).collect()
+}
+
+#[test]
+fn store_gets_the_values_only_with_the_first_answer() {
+    for is_late in [false, true] {
+        let mut harness = asked(Version::NEWEST);
+        harness.ack_with("phone", harness.build_ack("nps", 1, None));
+        if is_late {
+            harness.dismiss("phone", "nps");
+        }
+        assert_eq!(stored_attributes(&harness), [r#"{"$event.agent":null}"#]);
+        restart(&mut harness);
+        assert_eq!(answer(&mut harness, 2), json!({"$event.agent": "firing"}));
+    }
+}
+
+#[test]
+fn rule_version_12_stores_the_values_without_an_answer() {
+    let mut harness = asked(Version(12));
+    harness.dismiss("phone", "nps");
+    assert_eq!(stored_attributes(&harness), [r#"{"$event.agent":"firing"}"#]);
 }
