@@ -170,8 +170,22 @@ fn key_headings(query: &SummaryQuery) -> impl Iterator<Item = String> {
 }
 
 fn key_cells(group: &SummaryGroup, query: &SummaryQuery) -> impl Iterator<Item = String> {
-    let value = query.by.as_ref().map(|_| group.value.clone().unwrap_or_else(|| "(none)".to_owned()));
+    let value = query.by.as_ref().map(|by| match &group.value {
+        Some(value) if by.starts_with("$event.") => shorten(value),
+        Some(value) => value.clone(),
+        None => "(none)".to_owned(),
+    });
     group.period.clone().into_iter().chain(value)
+}
+
+/// Cuts the middle out of a long value from a client, which would otherwise widen every row of the table.
+fn shorten(value: &str) -> String {
+    const END_CHARS: usize = 30;
+    let chars: Vec<char> = value.chars().collect();
+    if chars.len() <= 2 * END_CHARS + 1 {
+        return value.to_owned();
+    }
+    chars[..END_CHARS].iter().chain(&['…']).chain(&chars[chars.len() - END_CHARS..]).collect()
 }
 
 /// Returns a heading and one row per group and stop of a tour.
@@ -232,6 +246,12 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn long_value_keeps_both_ends() {
+        assert_eq!(shorten(&"é".repeat(61)), "é".repeat(61));
+        assert_eq!(shorten(&("é".repeat(200) + &"z".repeat(200))), "é".repeat(30) + "…" + &"z".repeat(30));
+    }
 
     #[test]
     fn report_lists_the_stops_of_a_tour() {

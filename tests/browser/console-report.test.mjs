@@ -98,7 +98,7 @@ test("a printed report leads with the answers, and has no empty card", async (t)
   await page.emulateMedia({ media: "print" });
   const titles = await page
     .getByRole("heading", { level: 2 })
-    .evaluateAll((all) => all.sort((a, b) => a.getBoundingClientRect().top - b.getBoundingClientRect().top).map((h) => h.innerText));
+    .evaluateAll((all) => all.sort((a, b) => a.getBoundingClientRect().top - b.getBoundingClientRect().top).map((h) => h.textContent));
   assert.deepEqual(titles, ["1. Recommend us?", "2. Was it easy?", "Comments", "Trend", "Funnel", "Comparison"]);
   await expectText(region(page, "Comments"), "Question: Why?");
 });

@@ -18,6 +18,7 @@ use super::questions::{Answer, QuestionKind, first_unanswered, is_language};
 use super::stops::RecordedStops;
 use super::topics::BY_TOPIC;
 use crate::ledger::model::{LedgerTime, State};
+use crate::ledger::targeting::recorded::EVENT_PREFIX;
 
 /// Maximum number of attribute names that a summary lists.
 pub const ATTRIBUTES_MAX: usize = 100;
@@ -52,6 +53,11 @@ impl SummarySpec {
     /// Returns whether `by` names something that the clients of a built-in view send, and that anyone can make up.
     pub(crate) fn is_by_client_data(&self) -> bool {
         self.by.as_deref() == Some(BY_LANGUAGE) && !self.map.questions.is_empty() || self.by_question().is_some()
+    }
+
+    /// Returns whether `by` names a property of the triggering event, which a client can make up too.
+    pub(crate) fn is_by_event_value(&self) -> bool {
+        self.by.as_deref().is_some_and(|name| name.starts_with(EVENT_PREFIX))
     }
 
     /// Returns the index in the map of the question that `by` names.
@@ -307,6 +313,11 @@ impl Tally {
         let mut ranked = Vec::from_iter(sizes);
         ranked.sort_by_key(|(_, responses)| Reverse(*responses));
         ranked
+    }
+
+    /// Returns the number of responses that have no value of `by`.
+    pub(crate) fn missing_count(&self) -> u64 {
+        self.groups.iter().filter(|(key, _)| key.value.is_none()).map(|(_, group)| group.responses).sum()
     }
 
     /// Removes the groups of all other values of `by`. The group for a missing value stays.

@@ -17,6 +17,9 @@ use crate::ledger::model::ids::{EngagementId, UserId, VariantId};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::protocol::kinds::Fault;
 
+const DAY_MS: u64 = 24 * 3_600_000;
+/// How long a link is valid if its request has no `expires`.
+pub(crate) const LINK_LIFETIME_DEFAULT: Millis = Millis(30 * DAY_MS);
 /// The fields of a campaign.
 pub const FIELDS: &[&str] = &[
     "engagement",
@@ -322,10 +325,9 @@ pub fn users(body: &[u8]) -> Result<Vec<Result<UserId, BodyError>>, BodyError> {
 
 /// Parses a request for links: the users, and how long the links are valid.
 pub(crate) fn links(body: &[u8]) -> Result<(Vec<UserId>, Millis), BodyError> {
-    const DAY_MS: u64 = 24 * 3_600_000;
     let fields = Fields::read(body, &["users", "expires"])?;
     let users = each_user(&fields, user_of)?.into_iter().collect::<Result<_, _>>()?;
-    Ok((users, fields.duration("expires", Millis(1_000)..=Millis(90 * DAY_MS))?.unwrap_or(Millis(30 * DAY_MS))))
+    Ok((users, fields.duration("expires", Millis(1_000)..=Millis(90 * DAY_MS))?.unwrap_or(LINK_LIFETIME_DEFAULT)))
 }
 
 /// A user who has finished a campaign elsewhere.

@@ -88,10 +88,32 @@ impl Campaigns {
                 Ok((tally, omitted))
             }
             Err(CampaignError::TooManyValues | CampaignError::TooManyGroups) => {
-                let (values, omitted) = largest(&self.tally(&SummarySpec { interval: None, ..spec.clone() }, &GroupFilter::Sizes).await?);
-                Ok((self.tally(&spec, &GroupFilter::Only(Arc::new(values))).await?, omitted))
+                let sizes = self.tally(&SummarySpec { interval: None, ..spec.clone() }, &GroupFilter::Sizes).await?;
+                let (values, omitted) = largest(&sizes);
+                let tally = self.tally(&spec, &GroupFilter::Only(Arc::new(values))).await?;
+                let unranked = sizes.missing_count().saturating_sub(tally.missing_count());
+                Ok((tally, omitted + unranked))
             }
             Err(error) => Err(error),
+        }
+    }
+
+    /// Like [`Campaigns::summary_of_largest`], with a `top` for which the groups fit.
+    ///
+    /// This is for event values. Counting the rare ones as missing would add a response to that group once for each item
+    /// of a made-up list.
+    pub(crate) async fn summary_that_fits(
+        &self,
+        selection: &Selection,
+        interval: Option<Interval>,
+        by: Option<String>,
+    ) -> Result<(Tally, u64), CampaignError> {
+        let mut top = VALUES_MAX;
+        loop {
+            match self.summary_of_largest(selection, interval, by.clone(), top).await {
+                Err(CampaignError::TooManyGroups) if top > 1 => top /= 2,
+                result => return result,
+            }
         }
     }
 
@@ -182,7 +204,8 @@ enum GroupFilter {
     All,
     /// The most frequent values that fit. The others count as missing.
     Frequent,
-    /// Only each value's number of responses, so that many more values fit.
+    /// Only each value's number of responses, so that many more values fit. If clients can make up values and still too
+    /// many remain, the rarest count as missing.
     Sizes,
     Only(Arc<BTreeSet<String>>),
 }
@@ -202,11 +225,10 @@ impl GroupFilter {
         if *self == GroupFilter::Frequent && total.groups.len() > VALUES_MAX {
             total.keep_frequent_values(VALUES_MAX, GROUPS_MAX);
         }
-        let values = total.groups.keys().filter_map(|key| key.value.as_deref());
         if *self == GroupFilter::Sizes {
-            let fits = values.count() <= RANKED_VALUES_MAX && total.bytes() <= RANKING_BYTES_MAX;
-            return if fits { Ok(()) } else { Err(CampaignError::TooManyValues) };
+            return limit_ranking(total, spec);
         }
+        let values = total.groups.keys().filter_map(|key| key.value.as_deref());
         if values.collect::<BTreeSet<_>>().len() > VALUES_MAX {
             return Err(CampaignError::TooManyValues);
         }
@@ -215,6 +237,21 @@ impl GroupFilter {
 
     fn bytes(&self) -> usize {
         if let GroupFilter::Only(values) = self { values.iter().map(String::len).sum() } else { 0 }
+    }
+}
+
+/// Keeps a tally of [`GroupFilter::Sizes`] within its limits.
+fn limit_ranking(sizes: &mut Tally, spec: &SummarySpec) -> Result<(), CampaignError> {
+    loop {
+        let value_count = sizes.groups.keys().filter(|key| key.value.is_some()).count();
+        if value_count <= RANKED_VALUES_MAX && sizes.bytes() <= RANKING_BYTES_MAX {
+            return Ok(());
+        }
+        let may_be_made_up = spec.is_by_client_data() || spec.is_by_event_value();
+        if !may_be_made_up || value_count == 0 {
+            return Err(CampaignError::TooManyValues);
+        }
+        sizes.keep_frequent_values(value_count / 2, usize::MAX);
     }
 }
 
@@ -255,5 +292,24 @@ impl TallyCache {
 
     fn entries(&self) -> MutexGuard<'_, VecDeque<CachedTally>> {
         self.0.lock().expect("lock poisoned")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ledger::responses::summary::{GroupKey, GroupTally};
+
+    #[test]
+    fn ranking_drops_rare_values_only_if_clients_can_make_them_up() {
+        let group = |value: String, responses| (GroupKey { period: None, value: Some(value) }, GroupTally { responses, questions: vec![] });
+        let made_up = (0..RANKED_VALUES_MAX).map(|number| group(number.to_string(), 1));
+        let mut sizes = Tally { groups: made_up.chain([group("Kim Example".to_owned(), 2)]).collect(), ..Tally::default() };
+        let spec = |by: &str| SummarySpec { by: Some(by.to_owned()), ..SummarySpec::default() };
+        assert!(matches!(limit_ranking(&mut sizes, &spec("agent")), Err(CampaignError::TooManyValues)));
+
+        limit_ranking(&mut sizes, &spec("$event.agent")).unwrap();
+        let ranked = sizes.ranked_values();
+        assert_eq!((ranked[0], ranked.len(), sizes.missing_count()), (("Kim Example", 2), 50_000, 50_001));
     }
 }

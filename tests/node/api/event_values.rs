@@ -1,10 +1,11 @@
 //! Responses that record the properties of their triggering event.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::nodes::dedicated;
-use crate::support::api::{Api, encode};
+use crate::support::api::{Api, ApiResponse, encode};
 use crate::support::markers::{files_with, marker};
+use crate::support::node::Node;
 use crate::support::survey::{Survey, columns};
 
 #[tokio::test]
@@ -41,4 +42,53 @@ async fn results_split_by_a_recorded_property_and_no_other_is_stored() {
         assert_eq!(columns(summary["groups"].as_array().unwrap(), &["value"]), agents, "{filter}");
     }
     assert_eq!(files_with(&node.data_dir(), &[&secret]), [""; 0]);
+}
+
+async fn recording_agent(node: &Node, fields: &Value) -> (Survey, ApiResponse) {
+    let survey = Survey::start(node.address_of(), "nps").await;
+    let mut spec = survey.spec(1);
+    spec["record"] = json!(["$event.agent"]);
+    spec["trigger"] = json!({"event": "closed"});
+    spec.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
+    let saved = survey.put(&spec).await;
+    (survey, saved)
+}
+
+#[tokio::test]
+async fn made_up_values_leave_the_largest_groups_exact() {
+    let node = dedicated(&[]);
+    let (api, (survey, _)) = (Api::admin(&node), recording_agent(&node, &json!({})).await);
+    let answer = async |user: &str, agent: Value| {
+        api.post(&format!("/v1/users/{user}/events"), &json!({"event": "closed", "properties": {"agent": agent}})).await.ok(200);
+        survey.respond(&survey.user(user), 2, &json!({"nps": 9})).await;
+    };
+    answer("ann", json!("Kim")).await;
+    answer("bob", json!("Kim")).await;
+    assert_eq!(survey.get("/summary?by=$event.agent").await.ok(200).get("omitted"), None);
+
+    for start in [0, 200, 400] {
+        answer(&format!("eve-{start}"), (start..start + 200).collect()).await;
+    }
+    let summary = survey.get("/summary?by=$event.agent&interval=quarter").await.ok(200);
+    let groups = summary["groups"].as_array().unwrap();
+    let large: Vec<Value> = groups.iter().filter(|group| group["responses"] != 1).cloned().collect();
+    assert_eq!(columns(&large, &["value", "responses"]), json!([["Kim", 2]]));
+    assert_eq!((groups.len(), &summary["omitted"]), (500, &json!(101)));
+}
+
+#[tokio::test]
+async fn links_that_outlast_the_trigger_get_a_warning() {
+    let long_trigger = json!({"event": "closed", "expires": "30d"});
+    for (fields, lifetime, expected) in [
+        (json!({}), "30d", [false, true]),
+        (json!({"automatic": false}), "1h", [true, false]),
+        (json!({"automatic": false, "trigger": long_trigger}), "30d", [false, false]),
+        (json!({"automatic": false, "record": ["plan"]}), "30d", [false, false]),
+    ] {
+        let node = dedicated(&[]);
+        let (_, saved) = recording_agent(&node, &fields).await;
+        let links = Api::admin(&node).post("/v1/campaigns/nps/links", &json!({"users": ["ann"], "expires": lifetime})).await;
+        let is_warned = [saved, links].map(|response| response.ok(200)["warnings"].to_string().contains("the trigger expires after"));
+        assert_eq!(is_warned, expected, "{fields}");
+    }
 }

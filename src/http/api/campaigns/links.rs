@@ -14,9 +14,11 @@ use crate::http::problem::Problem;
 use crate::http::request::input;
 use crate::http::spec::openapi::schemas;
 use crate::http::state::Api;
-use crate::ledger::campaign::{Campaign, CampaignState};
+use crate::ledger::campaign::{Campaign, CampaignSpec, CampaignState};
+use crate::ledger::model::duration;
 use crate::ledger::model::ids::UserId;
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::targeting::recorded::EVENT_PREFIX;
 use crate::protocol::api::campaign;
 use crate::protocol::code::Code;
 use crate::services::campaigns::{CampaignError, Campaigns, is_survey};
@@ -49,7 +51,8 @@ pub struct Link {
 /// until its user is signed out or erased. Nothing is stored, so a link cannot be read again. Requires role
 /// `publish`, because a link can answer as its user. `auth.editors_create_links` also allows `editor`.
 ///
-/// One invalid user ID fails the request. A draft, or a payload that is not a built-in survey, gives a warning.
+/// One invalid user ID fails the request. A draft, or a payload that is not a built-in survey, gives a warning. So do
+/// links that outlast the trigger of a campaign that records its event's properties.
 #[utoipa::path(
     post, path = "/v1/campaigns/{id}/links", tag = "campaigns", operation_id = "createLinks",
     params(schemas::CampaignPath),
@@ -79,7 +82,10 @@ pub async fn create(
     }
     campaigns.require_request_rules().await.map_err(|error| to_problem(&api, error))?;
     let is_short = campaigns.accepts_short_links().await?;
-    warnings::warn(&request, obstacles(&campaign, state).into_iter().chain((!is_short).then(|| LONG_LINKS_WARNING.to_owned())).collect());
+    let mut all_warnings = obstacles(&campaign, state);
+    all_warnings.extend(event_values_warning(campaign.spec(), lifetime));
+    all_warnings.extend((!is_short).then(|| LONG_LINKS_WARNING.to_owned()));
+    warnings::warn(&request, all_warnings);
 
     let invitation = Invitation { campaign: id, campaign_number: campaign.number, lifetime, is_short };
     let (keys, public_url, now_ms) = (api.signing_keys()?, api.public_url.clone(), clock::cluster_ms());
@@ -107,4 +113,15 @@ fn obstacles(campaign: &Campaign, state: CampaignState) -> Vec<String> {
     };
     let other_kind = (!is_survey(campaign)).then_some("the payload is not a built-in survey, so the page at /s cannot show it");
     not_running.into_iter().chain(other_kind).map(str::to_owned).collect()
+}
+
+/// Returns a warning if a link with this lifetime can be opened after the trigger has dropped its recorded values.
+pub(super) fn event_values_warning(spec: &CampaignSpec, link_lifetime: Millis) -> Option<String> {
+    let trigger = spec.options.trigger.as_ref().filter(|trigger| trigger.expires < link_lifetime)?;
+    let name = spec.options.record.iter().find(|name| name.starts_with(EVENT_PREFIX))?;
+    Some(format!(
+        "the trigger expires after {}, so a response from a link or request that is opened later lacks the event's values, such as `{name}`; \
+         hint: raise `trigger.expires` to the time that users have to answer, up to 30d",
+        duration::format(trigger.expires)
+    ))
 }

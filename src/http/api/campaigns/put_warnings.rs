@@ -3,6 +3,7 @@
 use actix_web::HttpRequest;
 
 use super::edit_warnings::Comparison;
+use super::links::event_values_warning;
 use super::view_warnings::view_warnings;
 use crate::http::api::webhooks::rights;
 use crate::http::middleware::warnings;
@@ -12,6 +13,7 @@ use crate::ledger::campaign::registry::{CampaignView, KNOWN_MAX};
 use crate::ledger::campaign::{Campaign, CampaignSpec, CampaignState};
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::time::LedgerTime;
+use crate::protocol::api::campaign::LINK_LIFETIME_DEFAULT;
 use crate::protocol::kinds::Fault;
 use crate::protocol::personalize;
 use crate::services::campaigns::{Campaigns, Saved};
@@ -50,6 +52,10 @@ impl PutWarnings<'_> {
             None => {}
         }
         self.others.extend(campaigns.follow_up_warnings(&spec.audience).await?);
+        // Most automatic campaigns never get links, so they are warned about when links are created.
+        if spec.options.is_manual {
+            self.others.extend(event_values_warning(spec, LINK_LIFETIME_DEFAULT));
+        }
         if spec.options.is_for_visitors {
             self.others.extend(api.visitors.is_none().then(|| VISITORS_DISABLED.to_owned()));
             self.others.extend((!spec.stop_after.is_empty()).then(|| VISITORS_USE_QUOTA.to_owned()));

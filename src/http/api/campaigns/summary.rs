@@ -11,6 +11,7 @@ use crate::ledger::responses::filter::ANSWER_PREFIX;
 use crate::ledger::responses::question_map::MappedQuestion;
 use crate::ledger::responses::stops::{StopCounts, TourCounts};
 use crate::ledger::responses::summary::{GroupKey, GroupTally, Interval, Progress, QuestionTally, Tally};
+use crate::ledger::targeting::recorded::EVENT_PREFIX;
 use crate::services::campaigns::{Campaigns, VALUES_MAX};
 
 use super::responses::select;
@@ -36,7 +37,8 @@ pub struct SummaryBody {
     pub attributes: Vec<String>,
     /// Progress by question ID. Covers the whole range.
     pub progress: BTreeMap<String, QuestionProgress>,
-    /// The sum of `responses` over the values that `top` leaves out. Present only with `top`.
+    /// The sum of `responses` over the values that `top` leaves out. Present with `top`, and if a summary by an event's
+    /// property leaves out values.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub omitted: Option<u64>,
     /// Retention has deleted the responses from before this time, under the current or an earlier setting. Present only
@@ -126,12 +128,14 @@ pub struct QuestionProgress {
 ///
 /// Counts the responses of every round, optionally by period and by attribute. Each response is read against the
 /// revision that the user answered. A summary with more than 500 values of `by`, or more than 10,000 groups, is rejected
-/// with 400, unless `by` is a built-in view's answer or language: its rarest values then count as missing. With
-/// `top`, `by` may have 100,000 values. Repeating a request is cheap while no response changes.
+/// with 400, unless `by` is a built-in view's answer or language: its rarest values then count as missing. A summary
+/// by `$event.<name>` leaves its rarest values out, and reports them in `omitted`. With `top`, `by` may have 100,000
+/// values. Repeating a request is cheap while no response changes.
 ///
 /// If rare values count as missing, the counts of other rare values may be too low. With `top`, the counts are exact,
 /// the `null` group is kept too, and a tie goes to the value that sorts first. The values may then take up to 64 MiB,
-/// and the limit on groups still applies.
+/// and the limit on groups still applies. An answer, a language or an event's property may have more values, but the
+/// choice of the largest is then approximate.
 #[utoipa::path(
     get, path = "/v1/campaigns/{id}/summary", tag = "campaigns", operation_id = "campaignSummary",
     params(schemas::CampaignPath, schemas::TimeRangeQuery, schemas::SummaryQuery),
@@ -154,9 +158,14 @@ pub async fn summary(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reque
         warnings::warn_in_header(&request, format!("`by` names `{ANSWER_PREFIX}{key}`, but the campaign has no such question"));
     }
     let is_grouped = interval.is_some() || by.is_some();
+    let is_by_event_value = by.as_deref().is_some_and(|name| name.starts_with(EVENT_PREFIX));
     let count = async {
         match top {
             Some(top) => campaigns.summary_of_largest(&selection, interval, by, top).await.map(|(tally, omitted)| (tally, Some(omitted))),
+            None if is_by_event_value => {
+                let (tally, omitted) = campaigns.summary_that_fits(&selection, interval, by).await?;
+                Ok((tally, (omitted > 0).then_some(omitted)))
+            }
             None => campaigns.summary(&selection, interval, by).await.map(|tally| (tally, None)),
         }
     };
