@@ -41,7 +41,7 @@ pub(crate) struct AuditRule {
 pub(crate) enum Action {
     Always(&'static str),
     UnlessDryRun(&'static str),
-    /// The first page of a read with `limit` is a preview, not an export.
+    /// The first page of a read with `limit` is a preview, not an export, unless the handler calls [`set_action`].
     UnlessLimited(&'static str),
     /// The request is recorded only if the handler calls [`set_action`].
     SetByHandler,
@@ -141,7 +141,7 @@ fn build_entry(request: &HttpRequest, pattern: &str, rule: AuditRule) -> Option<
 fn action_of(request: &HttpRequest, default: Action) -> Option<&'static str> {
     let default = match default {
         Action::UnlessDryRun(_) if parameter(request, "dry_run").as_deref() == Some("true") => return None,
-        Action::UnlessLimited(_) if parameter(request, "limit").is_some() && parameter(request, "after").is_none() => return None,
+        Action::UnlessLimited(_) if parameter(request, "limit").is_some() && parameter(request, "after").is_none() => None,
         Action::Always(action) | Action::UnlessDryRun(action) | Action::UnlessLimited(action) => Some(action),
         Action::SetByHandler => None,
     };

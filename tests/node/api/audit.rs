@@ -25,6 +25,20 @@ async fn send(api: &Api, method: Method, path: &str, body: &Value) {
 }
 
 #[tokio::test]
+async fn first_page_of_responses_is_recorded_only_with_names_or_addresses() {
+    let node = dedicated(&[]);
+    let (admin, reader) = (Api::admin(&node), Api::reader(&node));
+    for include in ["topics", "name", "email"] {
+        let path = format!("/v1/campaigns/{include}");
+        send(&admin, Method::PUT, &path, &json!({"engagement": {"payload": 1}, "audience": "listed"})).await;
+        assert_eq!(reader.get(&format!("{path}/responses?limit=1000&include={include}")).await.status, 200);
+    }
+    let mut exports = lines(&entries(&node).await);
+    exports.retain(|line| line.starts_with("reader"));
+    assert_eq!(exports, ["reader campaign.export name", "reader campaign.export email"]);
+}
+
+#[tokio::test]
 async fn changes_are_recorded_and_survive_a_crash() {
     let mut node = dedicated(&[]);
     let (publisher, reader, admin) = (Api::publisher(&node), Api::reader(&node), Api::admin(&node));

@@ -73,7 +73,8 @@ impl Included {
         Ok(included)
     }
 
-    fn has_contacts(&self) -> bool {
+    /// Returns whether the export has the users' names or addresses.
+    pub(super) fn has_contacts(&self) -> bool {
         self.columns.iter().any(|column| *column != Column::Topics)
     }
 

@@ -37,7 +37,7 @@ use crate::http::api::delivery_responses::raw_json;
 use crate::http::api::topics;
 use crate::http::export::table::{self, Cell};
 use crate::http::export::{self, Format, json};
-use crate::http::middleware::warnings;
+use crate::http::middleware::{audit, warnings};
 use crate::http::problem::Problem;
 use crate::http::request::input::{self, Query};
 use crate::http::spec::openapi::{enums, schemas};
@@ -182,7 +182,7 @@ pub(crate) fn empty_object() -> Box<RawValue> {
         ("after" = Option<String>, Query, description = "The `Engage-Cursor` of the previous page. Requires `limit`.", max_length = 64),
         ("changed_since" = Option<i64>, Query, description = "Include only responses that changed in any way at this time or later, in milliseconds since the Unix epoch. Removed responses are not reported.", minimum = 0, maximum = 9_007_199_254_740_991_i64),
         ("columns" = Option<String>, Query, description = "`flags` appends `late` and `duplicate` to the CSV. `words` returns a CSV for spreadsheets, with titles, labels and readable times.", pattern = "^(flags|words)$"),
-        ("include" = Option<String>, Query, description = "Appends any of `topics`, `name` and `email`, separated by commas. The last two are the user's current attributes. `columns=words` then omits the headings of grids, and has no column for topics while the team has none.", pattern = "^(topics|name|email)(,(topics|name|email))*$"),
+        ("include" = Option<String>, Query, description = "Appends any of `topics`, `name` and `email`, separated by commas. The last two are the user's current attributes, and give even a first page an audit entry. `columns=words` then omits the headings of grids, and has no column for topics while the team has none.", pattern = "^(topics|name|email)(,(topics|name|email))*$"),
     ),
     responses(
         (status = 200, description = "The responses, in the format selected by `Accept`.", content((ResponseLine = "application/x-ndjson"), (schemas::ResponseTable = "text/csv")),
@@ -211,6 +211,9 @@ pub async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request:
     // Without `include`, an export keeps the columns of earlier releases.
     let keeps_headings = include.is_empty();
     let included = Included::new(&api, include, all.map.clone(), format == Format::Csv && layout == Some("words")).await?;
+    if included.has_contacts() {
+        audit::set_action(&request, "campaign.export");
+    }
     let columns_for = |attributes: Vec<String>| {
         let questions = QuestionColumns { has_page, ..QuestionColumns::new(&campaign.spec().engagement.payload, all.map.clone()) };
         if layout == Some("words") {
