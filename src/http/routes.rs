@@ -74,7 +74,7 @@ const AUDITED_ROUTES: [(Method, &str, Action, Target); 28] = [
     (Method::DELETE, "/v1/campaigns/{id}", Action::Always("campaign.delete"), Target::Path),
     (Method::POST, "/v1/campaigns/{id}/launch", Action::Always("campaign.launch"), Target::Path),
     (Method::POST, "/v1/campaigns/{id}/users", Action::Always("campaign.add_users"), Target::Path),
-    (Method::POST, "/v1/campaigns/{id}/finished", Action::Always("campaign.mark_finished"), Target::Path),
+    (Method::POST, "/v1/campaigns/{id}/finished", Action::SetByHandler, Target::Path),
     (Method::POST, "/v1/campaigns/{id}/links", Action::Always("campaign.links"), Target::Path),
     (Method::POST, "/v1/campaigns/{id}/test", Action::Always("campaign.test"), Target::Path),
     (Method::GET, "/v1/campaigns/{id}/answers", Action::Always("campaign.export"), Target::Path),

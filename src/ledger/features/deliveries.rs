@@ -122,7 +122,9 @@ pub(crate) fn join_campaigns(user: &mut User, context: &mut Context<'_>) {
         if user.reserve_campaign_delivery(context).is_err() {
             return;
         }
-        unfinished::clear(&mut user.participations, context, &id);
+        if !imports::continues_round(user, context, &id) {
+            unfinished::clear(&mut user.participations, context, &id);
+        }
         create_campaign_delivery(user, context, &id);
         // Another campaign may require or exclude the variant that was just assigned.
         if user.participations.bytes() > bytes_before && context.campaigns.followed.contains(&id) {

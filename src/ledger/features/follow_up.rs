@@ -241,8 +241,15 @@ pub(super) fn lacks_tested_answer(user: &User, condition: &Condition, subject: &
     followed.any(|campaign| lacks_answers(campaign) && tests_answers(condition, campaign.id()))
 }
 
+/// Returns whether an audience may select users because they have an imported completion of the campaign.
+pub(crate) fn may_select_imported(condition: &Condition, id: &EngagementId, now: LedgerTime) -> bool {
+    let fields = [("state", json!(State::Completed)), ("at", json!(timestamp(now)))];
+    let history = Inputs::of_values(fields.iter().filter_map(|(name, json)| Some((*name, Value::from_json(json)?))), now);
+    !tests_answers(condition, id) && condition.may_select_imported(id, &history)
+}
+
 /// Returns whether an audience tests an answer to the campaign.
-pub(crate) fn tests_answers(condition: &Condition, id: &EngagementId) -> bool {
+fn tests_answers(condition: &Condition, id: &EngagementId) -> bool {
     condition.rules(Some(id)).names().iter().any(|name| name.starts_with(ANSWER_PREFIX))
 }
 

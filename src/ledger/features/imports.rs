@@ -1,19 +1,20 @@
-//! Imported completions: users who finished a campaign in another tool (G15).
+//! Imported completions: users who finished a campaign in another tool, and must not get it again here (G15).
 //!
-//! An import is neither a delivery nor a record, so it has no key, outcome or response, and undoing it cannot touch a
-//! real completion. It stays after its window has passed, because an edit can lengthen the window.
+//! An import stores the finish time in the user's [`Participation`], and blocks the campaign until that time plus the
+//! campaign's window. It stays after that, because an edit can lengthen the window. It is neither a delivery nor a
+//! record, so it has no outcome or response, and undoing it cannot touch a real completion.
 //!
-//! The record of a delivery that an import withdraws blocks the campaign only if the user has seen that delivery. That
-//! takes a late answer or a merge. After an undo, only a request opens the campaign for such a user.
+//! - **Marking** stores the time, and withdraws an open delivery. A user who has seen the campaign here is left as is.
+//! - **Merging** two IDs keeps the later import, and withdraws an open delivery even if the other ID has seen it.
+//! - **Undoing** removes the import. A delivery that it withdrew starts again, unless a late answer has completed it.
 //!
-//! A dismissed replay stays in force beside an import, so the campaign's window also counts from that dismissal.
-//!
-//! If a file has both IDs of a merged user, repeating it first sets the current ID's time, even if that is the earlier.
+//! For example, Ann is marked, and sees the first card of the tour before she signs in. The sign-in merges her IDs,
+//! which closes the tour. After an undo, she gets the tour from its start.
 
 use serde::{Deserialize, Serialize};
 
 use super::participation::{Participation, Participations};
-use super::{deliveries, follow_up};
+use super::{deliveries, follow_up, requests};
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::campaign::{Campaign, CampaignState};
 use crate::ledger::capacity::BulkRoom;
@@ -53,20 +54,56 @@ pub(crate) fn change(user: &mut User, context: &mut Context<'_>, id: &Engagement
     if campaign.state(context.at) == CampaignState::Ended {
         return ImportReply::Ended;
     }
-    let before = user.participations.get(campaign.number).import;
-    let after = match change {
-        ImportChange::Undo => None,
-        _ if has_seen(user, &campaign) => before,
-        _ if before.is_none() && (room == BulkRoom::Reserved || context.bytes_left < USER_BYTES) => return ImportReply::Full,
-        ImportChange::MarkUnlessLater(at) => before.max(Some(Import { round: campaign.round, at })),
-        ImportChange::Mark(at) => Some(Import { round: campaign.round, at: at.or(before.map(|own| own.at)).unwrap_or(context.at) }),
+    let stored = user.participations.get(campaign.number).import;
+    let finished_at = |at: LedgerTime| Import { round: campaign.round, at };
+    let import = match change {
+        ImportChange::Undo => return undo(user, context, &campaign),
+        ImportChange::Mark(Some(at)) => finished_at(at),
+        ImportChange::Mark(None) => finished_at(stored.map_or(context.at, |stored| stored.at)),
+        ImportChange::MarkUnlessLater(at) => stored.map_or(finished_at(at), |stored| stored.max(finished_at(at))),
     };
-    if after == before {
+    mark(user, context, &campaign, import, room)
+}
+
+fn mark(user: &mut User, context: &mut Context<'_>, campaign: &Campaign, import: Import, room: BulkRoom) -> ImportReply {
+    let stored = user.participations.get(campaign.number).import;
+    if stored == Some(import) || has_seen(user, campaign) {
         return ImportReply::Unchanged;
     }
-    store(user, context, campaign.number, after);
-    withdraw_blocked(user, context, &campaign, |_| true);
+    if stored.is_none() && (room == BulkRoom::Reserved || context.bytes_left < USER_BYTES) {
+        return ImportReply::Full;
+    }
+    store(user, context, campaign.number, Some(import));
+    withdraw_blocked(user, context, campaign, |_| true);
+    let is_backdated = stored.is_some_and(|stored| import.at < stored.at);
+    if is_backdated && context.settings.version.reports_backdated_imports() { ImportReply::Backdated } else { ImportReply::Changed }
+}
+
+fn undo(user: &mut User, context: &mut Context<'_>, campaign: &Campaign) -> ImportReply {
+    if user.participations.get(campaign.number).import.is_none() {
+        return ImportReply::Unchanged;
+    }
+    store(user, context, campaign.number, None);
+    if context.settings.version.undo_reopens_seen_delivery() {
+        // The record of an unseen delivery needs no change, because it does not block the campaign.
+        requests::supersede_records(user, context, campaign, is_interrupted);
+    }
     ImportReply::Changed
+}
+
+/// Returns whether an import withdrew a delivery that the user had seen, and no late answer has completed it.
+fn is_interrupted(record: &Settled) -> bool {
+    let was_seen = record.campaign_delivery.is_some_and(|past| past.was_seen);
+    let is_completed_late = record.data.is_some_and(|data| data.step >= record.steps);
+    record.is_withdrawn_by_import() && was_seen && !is_completed_late
+}
+
+/// Returns whether the campaign's next delivery replaces one that an import interrupted. It then continues the round:
+/// a checklist keeps its ticks, and new answers replace the earlier ones.
+pub(super) fn continues_round(user: &User, context: &Context<'_>, id: &EngagementId) -> bool {
+    let is_of_round = |record: &Settled| context.campaigns.get(id).is_some_and(|campaign| record.is_of_round(context, campaign));
+    context.settings.version.undo_reopens_seen_delivery()
+        && user.settled.of(id).any(|record| is_interrupted(&record) && is_of_round(&record))
 }
 
 fn has_seen(user: &User, campaign: &Campaign) -> bool {

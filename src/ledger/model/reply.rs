@@ -70,6 +70,8 @@ pub enum ImportReply {
     Unknown,
     Ended,
     Full,
+    /// Like `Changed`, and the new time is before that of the import which it replaced. From rule version 13.
+    Backdated,
 }
 
 /// The result of a user's request to open a campaign.

@@ -9,15 +9,16 @@ use super::{Campaigns, HOME, now};
 use crate::interfaces::ReadError;
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView, CatalogScope};
 use crate::ledger::campaign::{Audience, Campaign};
-use crate::ledger::features::follow_up::tests_answers;
+use crate::ledger::features::follow_up::may_select_imported;
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::responses::filter::ANSWER_PREFIX;
 use crate::ledger::responses::question_map::QuestionMap;
 use crate::ledger::targeting::attributes::Value;
-use crate::ledger::targeting::condition::Rules;
+use crate::ledger::targeting::condition::{Condition, Rules};
 
 /// The states that a user's history can have.
 const STATES: [&str; 8] = ["offered", "shown", "in_progress", "completed", "dismissed", "expired", "withdrawn", "dropped"];
+const IMPORT_HINT: &str = "hint: to leave them out, let its audience also test an answer, or a completion time after the import";
 
 impl Campaigns {
     /// Returns the unfinished campaigns whose audience tests the history of this one.
@@ -34,11 +35,27 @@ impl Campaigns {
     /// Returns a warning for each follow-up that may select the users with an imported completion of the campaign.
     pub(crate) async fn import_warnings(&self, id: &EngagementId) -> Result<Vec<String>, ReadError> {
         let follow_ups = self.follow_ups(id).await?;
-        let selecting = follow_ups.iter().filter(|own| matches!(&own.spec().audience, Audience::Match(rules) if !tests_answers(rules, id)));
-        let hint = "hint: to leave them out, let its audience also test an answer, or a completion time after this import";
-        Ok(selecting
-            .map(|own| format!("the follow-up `{}` treats these users as having completed `{id}`, so it may select them; {hint}", own.id()))
-            .collect())
+        let may_select = |audience: &Audience| matches!(audience, Audience::Match(condition) if may_select_imported(condition, id, now()));
+        let warning = |follow_up: &EngagementId| {
+            format!("the follow-up `{follow_up}` treats these users as having completed `{id}`, so it may select them; {IMPORT_HINT}")
+        };
+        Ok(follow_ups.iter().filter(|own| may_select(&own.spec().audience)).map(|own| warning(own.id())).collect())
+    }
+
+    /// Returns the warning about a follow-up that may select users who were already imported into `source`.
+    async fn imported_users_warning(&self, source: &Campaign, condition: &Condition) -> Result<Option<String>, ReadError> {
+        let id = source.id();
+        if !may_select_imported(condition, id, now()) {
+            return Ok(None);
+        }
+        let users = match self.storage_for(CatalogScope::Unarchived).await?.imports_of(source) {
+            ..=0 => return Ok(None),
+            1 => "1 user".to_owned(),
+            count => format!("{count} users"),
+        };
+        Ok(Some(format!(
+            "may select {users} marked as finished in campaign `{id}`, because a follow-up treats imported users as having completed it; {IMPORT_HINT}"
+        )))
     }
 
     /// Returns the warnings about the `$campaign` rules of an audience.
@@ -58,6 +75,7 @@ impl Campaigns {
                     let rules = condition.rules(Some(id));
                     warnings.extend(self.field_warnings(view, &rules).await?);
                     warnings.extend(open_delivery_warning(&view.campaign, &rules));
+                    warnings.extend(self.imported_users_warning(&view.campaign, condition).await?);
                 }
                 None => warnings.push(format!("names the unknown campaign `{id}`, which no user has received; hint: check the ID")),
             }

@@ -5,7 +5,7 @@ use engage::ledger::campaign::options::OnRequest;
 use engage::ledger::campaign::totals::Totals;
 use engage::ledger::campaign::{Audience, CampaignSpec, Change};
 use engage::ledger::model::command::ImportChange::{self, Mark, Undo};
-use engage::ledger::model::reply::ImportReply::{self, Changed, Unchanged};
+use engage::ledger::model::reply::ImportReply::{self, Backdated, Changed, Unchanged};
 use engage::ledger::model::reply::RequestReply;
 use engage::ledger::model::time::LedgerTime;
 use engage::ledger::targeting::condition::Condition;
@@ -95,6 +95,42 @@ fn unseen_delivery_is_withdrawn_and_returns_after_an_undo() {
     harness.ack_with("phone", harness.build_ack("nps", 3, Some("[9]")));
     assert!(store_of(&harness).values().any(|record| record.is_late));
     assert_eq!(import(&mut harness, Undo), (Changed, Vec::new()), "the late answer proves a showing");
+}
+
+#[test]
+fn earlier_time_replaces_the_import_and_is_reported() {
+    let mut harness = imported(nps());
+    harness.advance(HOUR);
+    let now = harness.now;
+    for (at, reply) in [(now, Changed), (now - 1, Backdated), (now - 1, Unchanged), (now, Changed)] {
+        assert_eq!(import(&mut harness, Mark(Some(LedgerTime(at)))).0, reply);
+    }
+}
+
+/// Ann is imported, answers one question before she signs in, and the merge withdraws that delivery.
+fn interrupted_by_sign_in() -> Harness {
+    let mut harness = visitor();
+    put(&mut harness, nps());
+    harness.attach("laptop");
+    harness.ack_with("laptop", harness.build_ack("nps", 1, Some("[7]")));
+    harness.close("laptop");
+    harness.user = user("ann");
+    import(&mut harness, Mark(None));
+    merge(&mut harness);
+    harness
+}
+
+#[test]
+fn undo_reopens_a_delivery_that_was_seen_before_a_merge() {
+    let mut harness = interrupted_by_sign_in();
+    assert_eq!(harness.attach("phone"), NO_OFFER);
+    let (reply, lines) = import(&mut harness, Undo);
+    assert!(reply == Changed && lines.len() == 1 && lines[0].starts_with("phone: offer nps"), "{lines:?}");
+    restart(&mut harness);
+    harness.attach("phone");
+    harness.ack_with("phone", harness.build_ack("nps", 3, Some("[9]")));
+    assert_eq!(harness.attach("tablet"), ["tablet: caught up"]);
+    assert_eq!(store_of(&harness).values().filter(|record| !record.is_superseded).count(), 1, "Ann counts once");
 }
 
 #[test]

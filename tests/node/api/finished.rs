@@ -1,6 +1,6 @@
 //! Marking users as having finished a campaign in another tool.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::nodes::dedicated;
 use crate::support::api::Api;
@@ -39,14 +39,52 @@ async fn items_succeed_or_fail_alone_and_can_be_undone() {
 }
 
 #[tokio::test]
-async fn import_warns_about_follow_ups_that_test_no_answer() {
+async fn response_counts_known_and_backdated_users() {
     let node = dedicated(&[]);
     let api = Api::admin(&node);
     Survey::start(node.address_of(), "nps").await;
-    for (id, test) in [("thanks", json!({"state": "completed"})), ("review", json!({"answer.nps": 10}))] {
-        let audience = json!({"match": {"$campaign": {"id": "nps", "match": test}}});
-        put_campaign(&api, id, &json!({"engagement": {"payload": 1}, "audience": audience})).await;
+    let mark = async |ann_at: u64, bob_at: u64| {
+        api.post(PATH, &json!({"users": [{"user": "ann", "at": ann_at}, {"user": "bob", "at": bob_at}]})).await.ok(200)
+    };
+    let first = mark(AT, AT).await;
+    assert_eq!(first["warnings"], json!([]));
+    api.post("/v1/users/ann/merge", &json!({"from": "former"})).await.ok(200);
+    let second = mark(AT + 1, AT - 1).await;
+    assert!(second["warnings"][0].as_str().unwrap().contains("earlier than the time that it replaced for 1 user"), "{second}");
+    assert_eq!(columns(&[first, second], &["marked", "backdated", "known"]), json!([[2, 0, 0], [2, 1, 1]]));
+}
+
+#[tokio::test]
+async fn follow_up_that_may_select_imported_users_gets_a_warning_in_either_order() {
+    let node = dedicated(&[]);
+    let api = Api::admin(&node);
+    Survey::start(node.address_of(), "nps").await;
+    let history = |test: Value| json!({"$campaign": {"id": "nps", "match": test}});
+    let completed = history(json!({"state": "completed"}));
+    let follow_ups = [
+        ("thanks", true, completed.clone()),
+        ("later", true, history(json!({"state": "completed", "at": {"$olderThan": "2d", "$newerThan": "9d"}}))),
+        ("either", true, json!({"$or": [{"plan": "pro"}, completed]})),
+        ("not-unfinished", true, json!({"$not": history(json!({"state": {"$ne": "completed"}}))})),
+        ("review", false, history(json!({"answer.nps": 10}))),
+        ("exclusion", false, json!({"$and": [{"plan": "pro"}, history(json!({"state": {"$nin": ["completed", "dismissed"]}}))]})),
+        ("negation", false, json!({"$not": completed})),
+        ("dismissed", false, history(json!({"state": "dismissed"}))),
+        ("not-dismissed", false, history(json!({"state": {"$ne": "dismissed"}}))),
+        ("after-import", false, history(json!({"state": "completed", "at": {"$gt": "2100-01-01"}}))),
+    ];
+    let is_saved_with_warning = async |id: &str, condition: &Value| {
+        let definition = json!({"engagement": {"payload": 1}, "audience": {"match": condition}});
+        put_campaign(&api, id, &definition).await["warnings"].to_string().contains("1 user marked as finished")
+    };
+    for (id, _, condition) in &follow_ups {
+        assert!(!is_saved_with_warning(id, condition).await, "{id}");
     }
-    let warnings = api.post(PATH, &json!({"users": []})).await.ok(200)["warnings"].to_string();
-    assert!(warnings.contains("`thanks`") && !warnings.contains("`review`"), "{warnings}");
+    let preview = api.post(PATH, &json!({"users": []})).await.ok(200)["warnings"].to_string();
+    assert!(!api.get("/v1/audit").await.ok(200).to_string().contains("mark_finished"), "an empty list changes nothing");
+    api.post(PATH, &json!({"users": ["ann"]})).await.ok(200);
+    for (id, may_select, condition) in &follow_ups {
+        assert_eq!(preview.contains(&format!("`{id}`")), *may_select, "{id}: {preview}");
+        assert_eq!(is_saved_with_warning(&format!("{id}-2"), condition).await, *may_select, "{id}");
+    }
 }

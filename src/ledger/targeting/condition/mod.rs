@@ -5,6 +5,7 @@
 //! Every replica must get the same result, so a change to these rules needs a new rule version.
 
 mod describe;
+mod imported;
 mod inputs;
 mod formats;
 mod meaning;

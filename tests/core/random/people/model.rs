@@ -143,8 +143,7 @@ impl History {
             is_completed,
             is_imported,
             is_dismissed: own.is_dismissed || theirs.is_dismissed,
-            // An attempt that the person has seen stays over if the import is undone.
-            is_expired: own.is_expired || theirs.is_expired || is_imported && self.has_ever_seen,
+            is_expired: own.is_expired || theirs.is_expired,
             completed_answer: own.completed_answer.or(theirs.completed_answer).filter(|_| own.is_completed != theirs.is_completed),
             ticks: own.ticks.union(&theirs.ticks).filter(|_| !is_completed).cloned().collect(),
             has_answers: own.has_answers || theirs.has_answers,
