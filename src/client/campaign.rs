@@ -242,6 +242,20 @@ pub(super) fn path(id: &str) -> String {
     format!("/v1/campaigns/{}", address::segment(id))
 }
 
+/// The response to marking users as finished.
+#[cfg(feature = "server")]
+#[derive(Deserialize)]
+pub(crate) struct FinishedReply {
+    pub results: Vec<ManyItem>,
+    /// How many users' finish times became earlier.
+    #[serde(default)]
+    pub backdated: u64,
+    /// How many of the users the node knows. `None` from a node of 0.7.0.
+    pub known: Option<u64>,
+    #[serde(default)]
+    pub warnings: Vec<String>,
+}
+
 impl Api {
     /// Creates or edits a campaign: `PUT /v1/campaigns/{id}`.
     ///
@@ -368,18 +382,11 @@ impl Api {
         self.one_campaign(self.request(Method::PUT, &path(&draft.campaign.id)).json(&settings)).await
     }
 
-    /// Marks up to 10,000 users as finished: `POST /v1/campaigns/{id}/finished`. Returns their results and the warnings.
+    /// Marks up to 10,000 users as finished: `POST /v1/campaigns/{id}/finished`.
     #[cfg(feature = "server")]
-    pub(crate) async fn mark_finished(&self, id: &str, users: &[Value], undo: bool) -> Result<(Vec<ManyItem>, Vec<String>), ApiError> {
-        #[derive(Deserialize)]
-        struct Reply {
-            results: Vec<ManyItem>,
-            #[serde(default)]
-            warnings: Vec<String>,
-        }
+    pub(crate) async fn mark_finished(&self, id: &str, users: &[Value], undo: bool) -> Result<FinishedReply, ApiError> {
         let request = self.request(Method::POST, &format!("{}/finished", path(id))).json(&json!({ "users": users, "undo": undo }));
-        let reply = self.json_with_warnings(request, |reply: &mut Reply| &mut reply.warnings).await?;
-        Ok((reply.results, reply.warnings))
+        self.json_with_warnings(request, |reply: &mut FinishedReply| &mut reply.warnings).await
     }
 
     pub(crate) async fn patch_campaign_with_status(&self, id: &str, change: &Value) -> Result<CampaignStatus, ApiError> {

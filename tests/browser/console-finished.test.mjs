@@ -86,3 +86,37 @@ test("a long list shows its progress, and each warning once", async (t) => {
   assert.equal(await dialog.getByText("follow-up").count(), 1);
   await checkPage(page, "finished-result");
 });
+
+test("the dialog shows its doubts before it marks, and counts the dates that became earlier", async (t) => {
+  const page = await openCampaign(t, "doubts");
+  for (const [id, state] of Object.entries({ thanks: "completed", exclusion: { $ne: "completed" } })) {
+    await putCampaign(node.api, id, TOUR, { audience: { match: { $campaign: { id: "doubts", match: { state } } } } });
+  }
+  const dialog = await chooseFile(page, "user_id,browserTime,event\nann,1.77270E+12,completed\nbob,1.77271E+12,started");
+  await expectText(dialog, "“browserTime” may hold dates that a spreadsheet has made unreadable");
+  await expectText(dialog, /Every row counts as finished.*event: “completed” \(1\), “started” \(1\)/);
+  await expectText(dialog, "The follow-up “thanks”");
+  assert.equal(await dialog.getByText("exclusion").count(), 0);
+  await checkPage(page, "finished-doubts");
+  await submit(page, "Mark 2 users");
+  await expectText(dialog, "Marked 2 of 2 users.");
+  await button(dialog, "Close").click();
+
+  await chooseFile(page, "user_id;date\nann;11/25/2024\nbob;12.03.2024");
+  await expectText(dialog, "Check the date order for dates like “12.03.2024”");
+  const [, bob] = await submit(page, "Mark 2 users");
+  assert.equal(bob.at, Date.parse("2024-12-03"));
+  await expectText(dialog, "The finish date of 2 users became earlier.");
+  assert.equal(await dialog.getByText("earlier").count(), 1);
+});
+
+test("the review mentions the marks, and a copy says that it lacks them", async (t) => {
+  const page = await openCampaign(t, "marked", { draft: true });
+  await node.api.call("POST", "/v1/campaigns/marked/finished", { body: { users: ["ann", "bob"] } });
+  await page.getByText("Review and launch").first().click();
+  await expectText(page.locator("main"), "2 users are marked as finished.");
+  await page.goto(`${node.url}/console#/campaigns/marked`);
+  await button(page, "More").click();
+  await page.getByRole("menuitem", { name: "Duplicate" }).click();
+  await expectText(page.locator("main"), "2 users marked as finished, and the marks are not copied");
+});

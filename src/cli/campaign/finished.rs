@@ -18,6 +18,10 @@ use crate::util::clock;
 
 /// How many rejected rows are printed on stderr. `--json` has all of them.
 const SHOWN_REJECTIONS_MAX: usize = 50;
+/// The start of the node's warning about the backdated users of one batch.
+const BATCH_BACKDATED_WARNING: &str = "`at` ";
+const NO_KNOWN_USER: &str = "warning: this list has no known user, so the IDs may be the other tool's own, or the users have not \
+    connected yet; hint: if the IDs are wrong, run again with --undo, then pass --column with the IDs that your app sends";
 
 #[derive(Debug, Args)]
 pub(super) struct Finished {
@@ -59,6 +63,11 @@ struct Report {
     unchanged: u64,
     rejected: Vec<Rejection>,
     warnings: Vec<String>,
+    #[serde(skip)]
+    backdated: u64,
+    /// How many of the users the node knows, if it reports that.
+    #[serde(skip)]
+    known: Option<u64>,
 }
 
 #[derive(Serialize)]
@@ -84,7 +93,16 @@ impl Finished {
         if report.rejected.len() > SHOWN_REJECTIONS_MAX {
             output::note(format_args!("and {} more; --json lists all of them", report.rejected.len() - SHOWN_REJECTIONS_MAX));
         }
+        if report.backdated > 0 {
+            report.warnings.push(format!(
+                "the finish date of {} became earlier; hint: unless this is a correction, import the file with the later dates again",
+                output::count(report.backdated, "user")
+            ));
+        }
         output::warnings(&report.warnings);
+        if report.known == Some(0) && !self.undo {
+            output::note(format_args!("{NO_KNOWN_USER}"));
+        }
         match report.marked + report.unchanged {
             0 => sent?,
             done => sent.with_context(|| format!("{done} of {} users done so far; it is safe to run the command again", entries.len()))?,
@@ -110,6 +128,9 @@ impl Finished {
         if let Some(file) = &self.file {
             let table = self.list_options.read(&contents(file)?)?;
             let dates = if self.undo || table.rows.is_empty() { None } else { self.date_options.read(&table, clock::wall_ms())? };
+            if !self.undo {
+                table.report_other_columns(dates.as_ref().map(|dates| dates.column));
+            }
             for user in table.ids() {
                 let at = dates.as_ref().and_then(|dates| dates.latest.get(&user).copied());
                 if at.is_some() || dates.is_none() {
@@ -132,16 +153,23 @@ impl Finished {
                 progress.count((index * BATCH_USERS_MAX) as u64, entries.len() as u64, "users");
             }
             let users: Vec<Value> = batch.iter().map(Entry::to_json).collect();
-            let (results, mut warnings) = with_retries(async || api.mark_finished(&self.id, &users, self.undo).await).await?;
-            for (entry, item) in batch.iter().zip(results) {
+            let reply = with_retries(async || api.mark_finished(&self.id, &users, self.undo).await).await?;
+            for (entry, item) in batch.iter().zip(reply.results) {
                 match item.status.as_str() {
                     "marked" => report.marked += 1,
                     "unchanged" => report.unchanged += 1,
                     _ => report.rejected.push(Rejection { user: entry.user.clone(), detail: item.detail.unwrap_or_default() }),
                 }
             }
-            warnings.retain(|warning| !report.warnings.contains(warning));
-            report.warnings.extend(warnings);
+            report.backdated += reply.backdated;
+            if let Some(known) = reply.known {
+                *report.known.get_or_insert(0) += known;
+            }
+            for warning in reply.warnings {
+                if !warning.starts_with(BATCH_BACKDATED_WARNING) && !report.warnings.contains(&warning) {
+                    report.warnings.push(warning);
+                }
+            }
         }
         Ok(())
     }

@@ -7,6 +7,8 @@ mod number;
 mod duration;
 mod time_syntax;
 mod time;
+mod date_order;
+mod export_zone;
 mod past_time;
 #[cfg(test)]
 mod tests;
@@ -16,8 +18,9 @@ use std::ops::RangeInclusive;
 
 use clap::builder::TypedValueParser;
 
+pub(super) use self::date_order::{DateOrder, find_half_converted, with_slashes};
 use self::number::Decimal;
-pub(super) use self::past_time::{DateOrder, past_time};
+pub(super) use self::past_time::past_time;
 pub(super) use self::time::DateAs;
 use super::output;
 use crate::config::Span;

@@ -1,103 +1,54 @@
-//! Reads the past times in a column of an export. The console has the same rules in `targeting/list/pastTime.ts`.
+//! Reads a past time in an export. The console has the same rules in `targeting/list/pastTime.ts`.
 
-use clap::ValueEnum;
+use super::date_order::{DateOrder, YearLast, split_digits};
+use super::time_syntax::{self, Day, not_a_time};
+use super::{DateAs, InputError, export_zone, time};
 
-use super::number::normalize;
-use super::time_syntax::not_a_time;
-use super::{DateAs, InputError, time};
+/// How far the clocks of any time zone are ahead of UTC.
+const ZONE_AHEAD_MS_MAX: u64 = 14 * 3_600_000;
 
-/// The order of the day and the month in a date like `03/12/2026`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(in crate::cli) enum DateOrder {
-    DayFirst,
-    MonthFirst,
-}
-
-impl DateOrder {
-    /// Returns the order that the cells prove, or any order if it does not matter. The error is an ambiguous cell.
-    pub(in crate::cli) fn detect<'a>(cells: impl Iterator<Item = &'a str>) -> Result<DateOrder, &'a str> {
-        let mut has_day_first = false;
-        let mut has_month_first = false;
-        let mut ambiguous = None;
-        let mut last = "";
-        for cell in cells {
-            let text = normalize(cell);
-            let Some(date) = YearLast::split(&text).filter(|date| date.separator != '.') else { continue };
-            match (date.first.parse::<u8>(), date.second.parse::<u8>()) {
-                (Ok(1..=12), Ok(13..=31)) => has_month_first = true,
-                // `26/12/03` proves nothing, because it may start with the year.
-                (Ok(13..=31), Ok(1..=12)) if date.year.len() == 4 => has_day_first = true,
-                (Ok(first @ 1..=31), Ok(second @ 1..=12)) if first != second => ambiguous = ambiguous.or(Some(cell)),
-                _ => continue,
-            }
-            last = cell;
-        }
-        match (has_day_first, has_month_first, ambiguous) {
-            (true, false, _) | (false, false, None) => Ok(DateOrder::DayFirst),
-            (false, true, _) => Ok(DateOrder::MonthFirst),
-            _ => Err(ambiguous.unwrap_or(last)),
-        }
-    }
-}
-
-/// A date like `3/12/26`, `03.12.2026` or `3-Dec-26`, and the text after it.
-struct YearLast<'a> {
-    first: &'a str,
-    second: &'a str,
-    year: &'a str,
-    separator: char,
-    rest: &'a str,
-}
-
-impl<'a> YearLast<'a> {
-    fn split(text: &'a str) -> Option<Self> {
-        let (first, rest) = split_digits(text);
-        let separator = rest.chars().next().filter(|c| "/.-".contains(*c))?;
-        let (second, rest) = rest[1..].split_once(separator)?;
-        let (year, rest) = split_digits(rest);
-        let is_date = matches!((first.len(), second.len(), year.len()), (1 | 2, 1..=3, 2 | 4));
-        is_date.then_some(YearLast { first, second, year, separator, rest })
-    }
-
-    fn with_year_first(&self, order: DateOrder) -> String {
-        let YearLast { first, second, year, separator, rest } = self;
-        let is_month_first = order == DateOrder::MonthFirst && *separator != '.' && second.parse::<u8>().is_ok();
-        let (month, day) = if is_month_first { (first, second) } else { (second, first) };
-        let century = if year.len() == 2 { "20" } else { "" };
-        format!("{century}{year}-{month}-{day}{rest}")
-    }
-}
-
-/// Splits a text after its leading digits.
-fn split_digits(text: &str) -> (&str, &str) {
-    text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()))
+/// The time in a cell.
+struct CellTime {
+    at_ms: u64,
+    is_zone_guessed: bool,
 }
 
 /// Parses a cell into milliseconds since the epoch. The error is the cause.
 pub(in crate::cli) fn past_time(cell: &str, order: DateOrder, now_ms: u64) -> Result<u64, String> {
-    match read(&normalize(cell), order, now_ms) {
-        Ok(at) if at > now_ms => Err("this date is in the future".to_owned()),
-        Ok(at) => Ok(at),
+    match read(&time_syntax::without_weekday(cell), order, now_ms) {
+        Ok(time) if time.at_ms <= now_ms => Ok(time.at_ms),
+        // A recent local time in Tokyo is in the future if it is read as UTC.
+        Ok(time) if time.is_zone_guessed && time.at_ms <= now_ms + ZONE_AHEAD_MS_MAX => Ok(now_ms),
+        Ok(_) => Err("this date is in the future".to_owned()),
         Err(error) if error == not_a_time() => Err("not a date; hint: write it like 2026-12-03 or 2026-12-03 14:05".to_owned()),
         Err(error) => Err(error.to_string()),
     }
 }
 
-fn read(text: &str, order: DateOrder, now_ms: u64) -> Result<u64, InputError> {
+fn read(text: &str, order: DateOrder, now_ms: u64) -> Result<CellTime, InputError> {
+    if let Some(at_ms) = unix_time_ms(text) {
+        return Ok(CellTime { at_ms, is_zone_guessed: false });
+    }
+    let text = YearLast::split(text).map_or_else(|| text.to_owned(), |date| date.with_year_first(order));
+    let fields = time_syntax::parse_as_written(&text)?;
+    // The meaning of `yesterday` depends on the day of the export.
+    if !matches!(fields.day, Day::Date { .. }) {
+        return Err(not_a_time());
+    }
+    let zone = export_zone::resolve(&fields)?;
+    let local = time::civil(&fields, &zone, DateAs::StartOfDay, now_ms)?;
+    // When the clocks change, a time that occurs twice or never has the offset from before the change.
+    let instant = zone.to_ambiguous_timestamp(local).compatible().map_err(|_| time::out_of_range())?;
+    let at_ms = u64::try_from(instant.as_millisecond()).map_err(|_| time::out_of_range())?;
+    Ok(CellTime { at_ms, is_zone_guessed: export_zone::is_guessed(&fields) })
+}
+
+/// Reads Unix time in seconds, milliseconds or microseconds, which have 10, 13 and 16 digits.
+fn unix_time_ms(text: &str) -> Option<u64> {
     let (whole, rest) = split_digits(text);
     let fraction = rest.strip_prefix(['.', ',']).unwrap_or(rest);
-    let is_number = fraction.bytes().all(|byte| byte.is_ascii_digit());
-    let text = match (is_number, whole.len(), YearLast::split(text)) {
-        // Unix time in seconds, milliseconds or microseconds.
-        (true, 10 | 13 | 16, _) => return format!("{whole}{fraction}000")[..13].parse::<u64>().map_err(|_| not_a_time()),
-        // Without a zone, `20261203` would be read as milliseconds.
-        (true, 8, _) => format!("{text} UTC"),
-        (false, _, Some(date)) => date.with_year_first(order),
-        // A year is required, because `yesterday` depends on the day of the export.
-        (false, _, None) if !text.starts_with('+') && text.split(|c: char| !c.is_ascii_digit()).any(|digits| digits.len() >= 4) => {
-            text.to_owned()
-        }
-        _ => return Err(not_a_time()),
-    };
-    time::read(&text, DateAs::StartOfDay, now_ms).map(|reading| reading.value)
+    if !matches!(whole.len(), 10 | 13 | 16) || !fraction.bytes().all(|byte| byte.is_ascii_digit()) {
+        return None;
+    }
+    format!("{whole}{fraction}000")[..13].parse().ok()
 }

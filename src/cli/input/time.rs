@@ -64,6 +64,10 @@ fn zone(fields: &TimeFields) -> Result<TimeZone, InputError> {
     let Some(name) = &fields.zone else {
         return Offset::from_seconds(fields.offset_s.unwrap_or(0)).map(TimeZone::fixed).map_err(|_| not_a_time());
     };
+    named_zone(name)
+}
+
+pub(super) fn named_zone(name: &str) -> Result<TimeZone, InputError> {
     TimeZone::get(name).map_err(|_| {
         InputError::Invalid(if jiff::tz::db().is_definitively_empty() {
             "this machine has no time zone database; hint: install tzdata, or use an offset like +01:00".to_owned()
@@ -74,7 +78,7 @@ fn zone(fields: &TimeFields) -> Result<TimeZone, InputError> {
 }
 
 /// Returns the date and time on the zone's clocks.
-fn civil(fields: &TimeFields, zone: &TimeZone, date_as: DateAs, now_ms: u64) -> Result<DateTime, InputError> {
+pub(super) fn civil(fields: &TimeFields, zone: &TimeZone, date_as: DateAs, now_ms: u64) -> Result<DateTime, InputError> {
     let now = i64::try_from(now_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok()).ok_or_else(out_of_range)?;
     let today = zone.to_datetime(now).date();
     let date = match fields.day {
@@ -119,6 +123,6 @@ fn offset(fields: &TimeFields, zone: &TimeZone, civil: DateTime) -> Result<Offse
     }
 }
 
-fn out_of_range() -> InputError {
+pub(super) fn out_of_range() -> InputError {
     InputError::Invalid("the time is before 1970 or too far in the future".to_owned())
 }

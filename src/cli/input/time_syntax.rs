@@ -57,7 +57,36 @@ pub(super) struct Clock {
     pub(super) millisecond: i32,
 }
 
+/// Splits a text into its fields, and replaces a zone's abbreviation with its name and offset.
 pub(super) fn parse(text: &str) -> Result<TimeFields, InputError> {
+    let fields = parse_as_written(text)?;
+    let Some(name) = fields.zone.as_deref() else { return Ok(fields) };
+    if let Some((_, zone, hours)) = ABBREVIATIONS.iter().find(|(abbreviation, ..)| *abbreviation == name) {
+        let offset_s = fields.offset_s.or(hours.map(|hours| hours * 3_600));
+        return Ok(TimeFields { offset_s, zone: Some((*zone).to_owned()), ..fields });
+    }
+    match (SHARED_ABBREVIATIONS.contains(&name), fields.offset_s) {
+        (true, Some(_)) => Ok(TimeFields { zone: None, ..fields }),
+        (true, None) => Err(InputError::Ambiguous(format!(
+            "several time zones are called {}; hint: use a name like Europe/London or an offset like +01:00",
+            name.to_uppercase()
+        ))),
+        (false, _) => Ok(fields),
+    }
+}
+
+/// Returns a text in lower case without the weekday that it may start with.
+pub(super) fn without_weekday(text: &str) -> String {
+    let text = normalize(text).to_lowercase();
+    let mut scanner = Scanner { rest: &text };
+    if scanner.name(&WEEKDAYS).is_some() {
+        scanner.skip(",. ");
+    }
+    scanner.rest.to_owned()
+}
+
+/// Splits a text into its fields. The zone stays as it was written, in lower case.
+pub(super) fn parse_as_written(text: &str) -> Result<TimeFields, InputError> {
     let text = normalize(text).to_lowercase();
     let mut scanner = Scanner { rest: &text };
     let weekday = scanner.name(&WEEKDAYS);
@@ -210,18 +239,7 @@ impl<'a> Scanner<'a> {
         if name.is_empty() || (offset_s.is_some() && self.rest.ends_with(" time)")) {
             return Ok((offset_s, None));
         }
-        if let Some((_, zone, hours)) = ABBREVIATIONS.iter().find(|(abbreviation, ..)| *abbreviation == name) {
-            return Ok((offset_s.or(hours.map(|hours| hours * 3_600)), Some((*zone).to_owned())));
-        }
-        match (SHARED_ABBREVIATIONS.contains(&name), offset_s) {
-            (true, Some(_)) => Ok((offset_s, None)),
-            (true, None) => Err(InputError::Ambiguous(format!(
-                "several time zones are called {}; hint: use a name like Europe/London or an offset like +01:00",
-                name.to_uppercase()
-            ))),
-            (false, _) if name.starts_with(char::is_alphabetic) => Ok((offset_s, Some(name.replace(' ', "_")))),
-            (false, _) => Err(not_a_time()),
-        }
+        if name.starts_with(char::is_alphabetic) { Ok((offset_s, Some(name.replace(' ', "_")))) } else { Err(not_a_time()) }
     }
 
     /// Consumes `+1`, `+01`, `+0100` or `+01:00`.

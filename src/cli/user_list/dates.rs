@@ -5,14 +5,10 @@ use std::collections::HashMap;
 use anyhow::{anyhow, bail};
 use clap::{Args, ValueEnum as _};
 
+use super::columns::{Column, shorten};
 use super::{Table, headings, is_interactive, prompt};
-use crate::cli::input::{DateOrder, past_time};
+use crate::cli::input::{DateOrder, find_half_converted, past_time, with_slashes};
 use crate::cli::output;
-
-/// How many filled cells are sampled to recognise a column of dates.
-const SAMPLE_CELLS: usize = 100;
-/// A header that consists of these words names the finish date. A list without a header has it in `Column 2`.
-const FINISH_WORDS: &str = "completed completion finished finish submitted answered responded response tour survey last timestamp time date datum at on utc column2";
 
 #[derive(Debug, Default, Args)]
 pub(in crate::cli) struct DateOptions {
@@ -27,6 +23,8 @@ pub(in crate::cli) struct DateOptions {
 
 #[derive(Debug, Default)]
 pub(in crate::cli) struct Dates {
+    /// The index of their column.
+    pub column: usize,
     /// The latest valid time of each user.
     pub latest: HashMap<String, u64>,
     /// The user and the cause of each row without a valid time.
@@ -36,61 +34,107 @@ pub(in crate::cli) struct Dates {
 impl DateOptions {
     /// Returns the dates if the table has a column for them, and reports what was read on stderr.
     pub(in crate::cli) fn read(&self, table: &Table, now_ms: u64) -> anyhow::Result<Option<Dates>> {
-        self.read_or_ask(table, now_ms, is_interactive())
+        let mut warnings = Vec::new();
+        let dates = self.read_or_ask(table, now_ms, is_interactive(), &mut warnings)?;
+        output::warnings(&warnings);
+        Ok(dates)
     }
 
-    fn read_or_ask(&self, table: &Table, now_ms: u64, can_ask: bool) -> anyhow::Result<Option<Dates>> {
-        let Some(column) = self.column(table, now_ms, can_ask)? else {
+    fn read_or_ask(&self, table: &Table, now_ms: u64, can_ask: bool, warnings: &mut Vec<String>) -> anyhow::Result<Option<Dates>> {
+        let columns = table.other_columns();
+        let column = match &self.date_column {
+            Some(choice) => chosen_column(&columns, choice).map_err(|cause| anyhow!(cause))?,
+            None => find_column(table, &columns, now_ms, can_ask)?,
+        };
+        let Some(column) = column else {
             output::note(format_args!("read no dates; users count as finished now, or at the time of an earlier import"));
+            if self.date_column.is_none() {
+                warnings.extend(columns.iter().find_map(damaged_dates_warning));
+            }
             return Ok(None);
         };
-        let order = match self.date_order.map_or_else(|| DateOrder::detect(filled(table, column)), Ok) {
-            Ok(order) => order,
-            Err(cell) => {
+        let format = self.format(column, can_ask, warnings)?;
+        Ok(Some(read_column(table, column, format, now_ms)))
+    }
+
+    fn format(&self, column: &Column<'_>, can_ask: bool, warnings: &mut Vec<String>) -> anyhow::Result<DateFormat> {
+        if let Some(cell) = find_half_converted(&column.cells) {
+            if self.date_order.is_none() {
+                warnings.push(format!(
+                    "dates like {cell:?} are read with the month first, like the other dates, because a spreadsheet seems to have changed \
+                     their slashes to points; hint: if their day comes first, run again with --date-order day-first"
+                ));
+            }
+            let is_day_first = self.date_order == Some(DateOrder::DayFirst);
+            return Ok(if is_day_first { DateFormat::AsWritten(DateOrder::MonthFirst) } else { DateFormat::HalfConverted });
+        }
+        let order = match (self.date_order, DateOrder::detect(&column.cells)) {
+            (Some(order), _) | (None, Ok(order)) => order,
+            (None, Err(cell)) => {
                 let doubt = format!("the dates are ambiguous: cannot tell whether the day or the month comes first, as in {cell:?}");
                 ask(&doubt, "--date-order", "day-first or month-first", can_ask, |answer| DateOrder::from_str(answer, true))?
             }
         };
-        let mut dates = Dates::default();
-        for (line, row) in table.all_rows() {
-            let user = row[table.id_column].clone();
-            let cell = row.get(column).map_or("", String::as_str);
-            match past_time(cell, order, now_ms) {
-                Ok(at) => {
-                    if dates.latest.is_empty() {
-                        let source = format!("column {} ({:?})", column + 1, table.names[column]);
-                        output::note(format_args!("read dates from {source}: {cell:?} is {}", output::time(at)));
-                    }
-                    let latest = dates.latest.entry(user).or_default();
-                    *latest = at.max(*latest);
-                }
-                // Exports leave the cell empty for users who have not finished.
-                Err(_) if cell.is_empty() => {
-                    dates.rejected.push((user, format!("line {line}: no date; hint: to mark it too, run again with --date-column none")));
-                }
-                Err(cause) => dates.rejected.push((user, format!("line {line}: {cell:?}: {cause}"))),
-            }
-        }
-        Ok(Some(dates))
+        Ok(DateFormat::AsWritten(order))
     }
+}
 
-    fn column(&self, table: &Table, now_ms: u64, can_ask: bool) -> anyhow::Result<Option<usize>> {
-        if let Some(choice) = &self.date_column {
-            return chosen_column(table, choice).map_err(|cause| anyhow!(cause));
-        }
-        let candidates: Vec<usize> = other_columns(table).filter(|column| has_dates(table, *column, now_ms)).collect();
-        // A skipped first line may be a header that names another date.
-        let has_skipped_header =
-            |column: usize| headings::plain(&table.names[column]) == "column2" && table.all_rows().all(|(line, _)| line > 1);
-        match candidates.as_slice() {
-            [] => Ok(None),
-            [column] if names_finish(&table.names[*column]) && !has_skipped_header(*column) => Ok(Some(*column)),
-            _ => {
-                let doubt = format!("cannot tell which column holds the finish dates:{}", describe(table, candidates.iter().copied()));
-                ask(&doubt, "--date-column", "a header, a number or none", can_ask, |answer| chosen_column(table, answer))
+#[derive(Clone, Copy)]
+enum DateFormat {
+    /// Dates with slashes or dashes have this order. Dates with points start with the day.
+    AsWritten(DateOrder),
+    /// Dates with points start with the month too.
+    HalfConverted,
+}
+
+fn read_column(table: &Table, column: &Column<'_>, format: DateFormat, now_ms: u64) -> Dates {
+    let mut dates = Dates { column: column.index, ..Dates::default() };
+    for (line, row) in table.all_rows() {
+        let user = row[table.id_column].clone();
+        let cell = row.get(column.index).map_or("", String::as_str);
+        let time = match format {
+            DateFormat::AsWritten(order) => past_time(cell, order, now_ms),
+            DateFormat::HalfConverted => past_time(&with_slashes(cell), DateOrder::MonthFirst, now_ms),
+        };
+        match time {
+            Ok(at) => {
+                if dates.latest.is_empty() {
+                    output::note(format_args!("read dates from {column}: {cell:?} is {}", output::time(at)));
+                }
+                let latest = dates.latest.entry(user).or_default();
+                *latest = at.max(*latest);
             }
+            // Exports leave the cell empty for users who have not finished.
+            Err(_) if cell.is_empty() => {
+                dates.rejected.push((user, format!("line {line}: no date; hint: to mark it too, run again with --date-column none")));
+            }
+            Err(cause) => dates.rejected.push((user, format!("line {line}: {cell:?}: {cause}"))),
         }
     }
+    dates
+}
+
+/// Returns the only column of dates if its header names the finish date. Asks if there are other dates.
+fn find_column<'a>(table: &Table, columns: &'a [Column<'a>], now_ms: u64, can_ask: bool) -> anyhow::Result<Option<&'a Column<'a>>> {
+    let candidates: Vec<&Column<'_>> = columns.iter().filter(|column| column.has_dates(now_ms)).collect();
+    // A skipped first line may be a header that names another date.
+    let starts_with_user = table.all_rows().any(|(line, _)| line == 1);
+    match candidates.as_slice() {
+        [] => Ok(None),
+        [column] if column.names_finish_date() || (column.is_unnamed_second() && starts_with_user) => Ok(Some(column)),
+        _ => {
+            let doubt = format!("cannot tell which column holds the finish dates:{}", describe(candidates.into_iter()));
+            ask(&doubt, "--date-column", "a header, a number or none", can_ask, |answer| chosen_column(columns, answer))
+        }
+    }
+}
+
+fn damaged_dates_warning(column: &Column<'_>) -> Option<String> {
+    let cell = column.damaged_date()?;
+    Some(format!(
+        "{column} may hold dates that a spreadsheet has made unreadable, such as {cell:?}; \
+         hint: to keep the dates, import the original export without saving it in a spreadsheet"
+    ))
 }
 
 /// Asks for the value of `flag`, or fails with a hint if there is no terminal.
@@ -102,60 +146,24 @@ fn ask<T>(doubt: &str, flag: &str, values: &str, can_ask: bool, parse: impl Fn(&
     prompt(&format!("Enter {values}, or nothing to cancel:"), &mut std::io::stdin().lock(), parse)
 }
 
-fn chosen_column(table: &Table, choice: &str) -> Result<Option<usize>, String> {
+fn chosen_column<'a>(columns: &'a [Column<'a>], choice: &str) -> Result<Option<&'a Column<'a>>, String> {
     let plain = headings::plain(choice);
     if plain == "none" {
         return Ok(None);
     }
-    let is_chosen = |column: &usize| choice.parse::<usize>() == Ok(column + 1) || headings::plain(&table.names[*column]) == plain;
-    let columns: Vec<usize> = other_columns(table).filter(is_chosen).collect();
-    match columns.as_slice() {
-        [column] => Ok(Some(*column)),
-        _ => Err(format!("{choice:?} must name exactly one column beside the IDs:{}", describe(table, other_columns(table)))),
+    let is_chosen = |column: &&Column<'_>| choice.parse::<usize>() == Ok(column.index + 1) || headings::plain(column.name) == plain;
+    let chosen: Vec<&Column<'_>> = columns.iter().filter(is_chosen).collect();
+    match chosen.as_slice() {
+        [column] => Ok(Some(column)),
+        _ => Err(format!("{choice:?} must name exactly one column beside the IDs:{}", describe(columns.iter()))),
     }
-}
-
-fn other_columns(table: &Table) -> impl Iterator<Item = usize> {
-    (0..table.names.len()).filter(move |column| *column != table.id_column)
-}
-
-fn filled(table: &Table, column: usize) -> impl Iterator<Item = &str> {
-    table.all_rows().filter_map(move |(_, row)| row.get(column)).map(String::as_str).filter(|cell| !cell.is_empty())
-}
-
-/// Whether a column seems to hold dates. Unreadable ones count, so that they are rejected and not ignored.
-fn has_dates(table: &Table, column: usize, now_ms: u64) -> bool {
-    let is_named = names_finish(&table.names[column]);
-    if filled(table, column).next().is_none() {
-        // Nobody in this export has finished.
-        return is_named && ["complet", "finish"].iter().any(|stem| headings::plain(&table.names[column]).contains(stem));
-    }
-    let resembles_date = |cell: &str| {
-        let numbers: Vec<&str> = cell.split(|c: char| !c.is_ascii_digit()).filter(|digits| !digits.is_empty()).collect();
-        (is_named && (numbers.concat().len() >= 5 || cell.ends_with(" ago")))
-            || (numbers.len() > 1 && numbers.iter().any(|digits| digits.len() == 4 && digits.starts_with("20")))
-            || [DateOrder::DayFirst, DateOrder::MonthFirst].into_iter().any(|order| past_time(cell, order, now_ms).is_ok())
-    };
-    let with_digits = filled(table, column).filter(|cell| cell.contains(|c: char| c.is_ascii_digit()) && !cell.contains('@'));
-    let sample: Vec<bool> = with_digits.take(SAMPLE_CELLS).map(resembles_date).collect();
-    let date_count = sample.iter().filter(|is_date| **is_date).count();
-    date_count > 0 && (is_named || date_count * 2 >= sample.len())
-}
-
-fn names_finish(header: &str) -> bool {
-    let plain = headings::plain(header);
-    let mut rest = plain.as_str();
-    while let Some(word) = FINISH_WORDS.split(' ').find(|word| rest.starts_with(*word)) {
-        rest = &rest[word.len()..];
-    }
-    rest.is_empty() && !plain.is_empty()
 }
 
 /// Lists columns with their first values, each on a new line.
-fn describe(table: &Table, columns: impl Iterator<Item = usize>) -> String {
-    let line = |column: usize| {
-        let first: String = filled(table, column).next().unwrap_or_default().chars().take(40).collect();
-        format!("\n  {}: {:?}, {first:?}", column + 1, table.names[column])
+fn describe<'a>(columns: impl Iterator<Item = &'a Column<'a>>) -> String {
+    let line = |column: &Column<'_>| {
+        let first = shorten(column.cells.first().copied().unwrap_or_default());
+        format!("\n  {}: {:?}, {first:?}", column.index + 1, column.name)
     };
     columns.map(line).collect::<Vec<_>>().concat()
 }
@@ -180,7 +188,7 @@ mod tests {
     fn cells_match_the_shared_cases() {
         for case in cases("cells") {
             let cell = case[0].as_str().unwrap();
-            let result = match DateOrder::detect(std::iter::once(cell)) {
+            let result = match DateOrder::detect(&[cell]) {
                 Ok(order) => past_time(cell, order, NOW_MS).map_or_else(|_| "error".to_owned(), output::time),
                 Err(_) => "ambiguous".to_owned(),
             };
@@ -196,7 +204,8 @@ mod tests {
                 date_column: case["column"].as_str().map(str::to_owned),
                 date_order: case["order"].as_str().map(|order| DateOrder::from_str(order, false).unwrap()),
             };
-            let result = match options.read_or_ask(&table, NOW_MS, false) {
+            let mut warnings = Vec::new();
+            let result = match options.read_or_ask(&table, NOW_MS, false, &mut warnings) {
                 Ok(Some(dates)) => {
                     let days: HashMap<&String, String> =
                         dates.latest.iter().map(|(user, at)| (user, output::time(*at)[..10].to_owned())).collect();
@@ -208,6 +217,38 @@ mod tests {
                 Err(_) => json!("ask column"),
             };
             assert_eq!(result, case["expect"], "{case}");
+            match case["warns about"].as_str() {
+                Some(cell) => assert!(warnings.len() == 1 && warnings[0].contains(cell), "{case}: {warnings:?}"),
+                None => assert!(warnings.is_empty(), "{case}: {warnings:?}"),
+            }
         }
+    }
+
+    #[test]
+    fn zones_match_the_shared_cases() {
+        let noon = past_time("2026-07-01 12:00", DateOrder::DayFirst, NOW_MS).unwrap();
+        for case in cases("zones") {
+            for name in case[1].as_str().unwrap().split(' ') {
+                let local = past_time(&format!("2026-07-01 12:00 {name}"), DateOrder::DayFirst, NOW_MS).unwrap();
+                assert_eq!(case[0], (noon.cast_signed() - local.cast_signed()) / 60_000, "{name}");
+            }
+        }
+    }
+
+    #[test]
+    fn few_values_match_the_shared_cases() {
+        for case in cases("values") {
+            let table = list::read(case["text"].as_str().unwrap(), None, None).unwrap().table;
+            let found: Vec<Value> = table.columns_with_few_values(None).iter().map(|few| json!([few.column.name, few.counts])).collect();
+            assert_eq!(json!(found), case["expect"], "{case}");
+        }
+    }
+
+    #[test]
+    fn very_wide_row_adds_a_limited_number_of_columns() {
+        let text = format!("user_id,date\nu1,2026-12-03\nu2,2026-12-03{}", ",x".repeat(5_000));
+        let table = list::read(&text, None, None).unwrap().table;
+        assert_eq!(table.other_columns().len(), 999);
+        assert_eq!(DateOptions::default().read_or_ask(&table, NOW_MS, false, &mut Vec::new()).unwrap().unwrap().latest.len(), 2);
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use super::rows::Row;
+use super::rows::{Row, filled_cells_by_column};
 use super::{ListError, cells, headings};
 
 /// How many rows at the top are searched for the header.
@@ -89,12 +89,17 @@ fn starts_with_ids(rows: &[Row]) -> bool {
 }
 
 fn other_id_column(rows: &[Row]) -> Option<usize> {
-    filled_columns(rows, None).into_iter().find(|column| *column > 0 && has_distinct_ids(rows, *column))
+    let columns = values_by_column(rows);
+    (1..columns.len()).find(|column| are_distinct_ids(&columns[*column]))
 }
 
-fn has_distinct_ids(rows: &[Row], column: usize) -> bool {
+fn are_distinct_ids(values: &[&str]) -> bool {
     let mut seen = HashSet::new();
-    values(rows, column).all(|cell| cells::looks_like_id(cell) && seen.insert(cell))
+    !values.is_empty() && values.iter().all(|cell| cells::looks_like_id(cell) && seen.insert(cell))
+}
+
+fn values_by_column(rows: &[Row]) -> Vec<Vec<&str>> {
+    filled_cells_by_column(rows.iter().map(Row::trimmed))
 }
 
 fn values(rows: &[Row], column: usize) -> impl Iterator<Item = &str> {
@@ -173,17 +178,17 @@ fn columns_where(row: &Row, predicate: impl Fn(&str) -> bool) -> Vec<usize> {
 
 /// Returns the columns that have a value in or below the header.
 fn filled_columns(rows: &[Row], header: Option<usize>) -> Vec<usize> {
-    let rows = &rows[header.unwrap_or(0)..];
-    let width = rows.iter().map(|row| row.cells.len()).max().unwrap_or(0);
-    (0..width).filter(|column| rows.iter().any(|row| !row.cell(*column).is_empty())).collect()
+    let columns = values_by_column(&rows[header.unwrap_or(0)..]);
+    (0..columns.len()).filter(|column| !columns[*column].is_empty()).collect()
 }
 
 /// Lists the columns with their first values, one per line.
 fn describe(rows: &[Row], header: Option<usize>, columns: &[usize]) -> String {
     let width = typical_width(rows);
     let start = header.or_else(|| rows.iter().position(|row| row.filled().count() >= width)).unwrap_or(0);
+    let by_column = values_by_column(&rows[start..]);
     let line = |column: &usize| {
-        let values = values(&rows[start..], *column).take(3);
+        let values = by_column.get(*column).into_iter().flatten().take(3);
         let values: Vec<String> = values.map(|cell| format!("{:?}", cell.chars().take(40).collect::<String>())).collect();
         format!("  {}: {}", column + 1, values.join(", "))
     };

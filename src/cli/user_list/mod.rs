@@ -6,6 +6,8 @@ mod rows;
 mod layout;
 mod classify;
 mod list;
+mod columns;
+mod date_column;
 mod dates;
 #[cfg(test)]
 mod tests;

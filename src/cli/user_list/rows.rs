@@ -36,6 +36,21 @@ impl Row {
     }
 }
 
+/// Returns the cells of each column that are not empty. It visits each cell once, whereas a search of all rows for each
+/// column would take minutes if one row is very wide.
+pub(super) fn filled_cells_by_column<'a>(rows: impl Iterator<Item = impl Iterator<Item = &'a str>>) -> Vec<Vec<&'a str>> {
+    let mut columns: Vec<Vec<&str>> = Vec::new();
+    for row in rows {
+        for (index, cell) in row.enumerate().filter(|(_, cell)| !cell.is_empty()) {
+            if index >= columns.len() {
+                columns.resize_with(index + 1, Vec::new);
+            }
+            columns[index].push(cell);
+        }
+    }
+    columns
+}
+
 /// Returns the rows and their delimiter.
 pub(super) fn parse(text: &str) -> Result<(Vec<Row>, char), ListError> {
     let text = with_decimal_points(&text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n"));

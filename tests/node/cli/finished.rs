@@ -57,6 +57,23 @@ fn ambiguous_dates_mark_no_users() {
 }
 
 #[test]
+fn doubts_are_reported_without_changing_the_exit_status() {
+    let id = survey();
+    let [ann, bob] = ["ann", "bob"].map(fresh);
+    let events = |date: &str| format!("user_id,date,event\n{ann},{date},flow_completed\n{bob},2024-12-01,flow_started\n");
+    let output = mark(&id, &events("2024-12-01"), &[]);
+    assert_eq!(output.code, 0, "{}", output.stderr);
+    for note in ["every row counts", r#"column 3 ("event"): "flow_completed" (1), "flow_started" (1)"#, "no known user"] {
+        assert!(output.stderr.contains(note), "{note}: {}", output.stderr);
+    }
+
+    let output = mark(&id, &events("2024-06-01"), &["--json"]);
+    let report: Value = serde_json::from_str(&output.stdout).unwrap();
+    assert_eq!((output.code, report["warnings"].as_array().unwrap().len()), (0, 1), "{report}");
+    assert!(output.stderr.contains("warning: the finish date of 1 user became earlier"), "{}", output.stderr);
+}
+
+#[test]
 fn import_adds_no_row_to_an_export_with_addresses() {
     let id = survey();
     campaign(&["finished", &id, &fresh("user")]).succeeds();

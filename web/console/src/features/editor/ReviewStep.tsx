@@ -35,6 +35,12 @@ function describePublish({ state, engagement, totals }: Campaign): string {
   return `It updates immediately for the ${plural(totals.open, "user who has", "users who have")} it open. Their answers are kept.`;
 }
 
+function describeMarks(count: number, asksAgain: boolean): string {
+  const marked = `${plural(count, "user is", "users are")} marked as finished.`;
+  if (asksAgain) return `${marked} “Ask finished users again” applies to them too.`;
+  return `${marked} They do not get the campaign until it repeats, and no estimate of the audience subtracts them.`;
+}
+
 export function ReviewStep({ editor }: { editor: EditorState }): ReactNode {
   const { id, work, campaign, definition, dryRun, saving } = editor;
   const navigate = useNavigate();
@@ -43,6 +49,7 @@ export function ReviewStep({ editor }: { editor: EditorState }): ReactNode {
   const collects = (one: Definition): boolean =>
     asBuiltIn(one.engagement.payload)?.kind === "survey" || recordsStops(one);
   const isLinkOnly = definition.automatic === false && !definition.on_request;
+  const markedCount = campaign?.totals.imported ?? 0;
   return (
     <>
       <Card
@@ -84,6 +91,7 @@ export function ReviewStep({ editor }: { editor: EditorState }): ReactNode {
       />
       <ReviewSummary id={id} definition={withTuning(definition, dryRun.data?.campaign.goal?.tuning)} />
       {!isLinkOnly && <AudienceEstimate definition={definition} />}
+      {markedCount > 0 && <Notice>{describeMarks(markedCount, Boolean(launched && work.form.again))}</Notice>}
     </>
   );
 }

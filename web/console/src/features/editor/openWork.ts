@@ -6,6 +6,7 @@ import { TEMPLATES } from "@/features/content/templates";
 import { findCampaign, findEditable } from "@/features/history/stored";
 import { isEventProperty, RECORD_MAX } from "@/features/targeting/form";
 import { findRecord } from "@/features/unsaved/choice";
+import { plural } from "@/lib/format";
 import { adoptTabWork, type OpenWork, restoreWork } from "./useWork";
 import { type Source, startWork, type Work, workKey } from "./work";
 
@@ -37,6 +38,8 @@ async function openCopy(key: string, id: string): Promise<Work> {
   const notes = [
     `This is a copy of “${name}”.`,
     settings.audience === "listed" && "The user list is not copied.",
+    campaign.totals.imported &&
+      `The original has ${plural(campaign.totals.imported, "user")} marked as finished, and the marks are not copied. Save the copy as a draft, and mark these users there too.`,
     (starts_at || ends_at) && "The start and end dates are not copied.",
     ["running", "scheduled"].includes(campaign.state) &&
       "The original keeps running. Pause or end it, or users will get both.",

@@ -1,9 +1,13 @@
+import { useQuery } from "@tanstack/react-query";
 import { type ReactNode, useMemo, useState } from "react";
 import { api, bodyOf } from "@/api/client";
 import { formatNumber, plural } from "@/lib/format";
 import { Button } from "@/ui/Button";
 import { Dialog } from "@/ui/Dialog";
 import { Checkbox } from "@/ui/Field";
+import { ErrorNotice, Warnings } from "@/ui/Notice";
+import { ColumnValues } from "./list/ColumnValues";
+import { otherColumns } from "./list/columns";
 import { DateFields } from "./list/DateFields";
 import { type DateChoices, readDates } from "./list/dates";
 import type { UserList } from "./list/parse";
@@ -12,11 +16,24 @@ import { UploadResult } from "./list/UploadResult";
 import { type Progress, useUpload } from "./list/upload";
 import { useUserList } from "./list/useUserList";
 
+/** The start of the node's warning about the backdated users of one batch. */
+const BATCH_BACKDATED_WARNING = "`at` ";
+
 export function MarkFinishedDialog({ campaignId, onClose }: { campaignId: string; onClose: () => void }): ReactNode {
   const { fields, list, users: listed, isReady, warning, lookup } = useUserList();
   const [undo, setUndo] = useState(false);
   // The choices apply to one list, because the next file may have another date order.
   const [chosen, setChosen] = useState<DateChoices & { list?: UserList }>({});
+  const params = { path: { id: campaignId } };
+  // An empty list changes nothing, and gets the warnings about follow-ups.
+  const preview = useQuery({
+    queryKey: ["importWarnings", campaignId],
+    queryFn: ({ signal }) => bodyOf(api.POST("/v1/campaigns/{id}/finished", { params, body: { users: [] }, signal })),
+    retry: false,
+    refetchOnWindowFocus: false,
+    gcTime: 0,
+  });
+  const columns = useMemo(() => otherColumns(list), [list]);
   const dates = useMemo(() => {
     const userByEntry = lookup?.userByEntry ?? new Map(listed.map((user) => [user, user]));
     const choices = chosen.list === list ? chosen : {};
@@ -25,11 +42,10 @@ export function MarkFinishedDialog({ campaignId, onClose }: { campaignId: string
   const users = dates.column === "none" ? listed : [...dates.latest.keys()];
   const { upload, progress, stop } = useUpload(users, (batch) => {
     const items = batch.map((user) => (dates.latest.has(user) ? { user, at: dates.latest.get(user) } : user));
-    return bodyOf(
-      api.POST("/v1/campaigns/{id}/finished", { params: { path: { id: campaignId } }, body: { users: items, undo } }),
-    );
+    return bodyOf(api.POST("/v1/campaigns/{id}/finished", { params, body: { users: items, undo } }));
   });
   const isDone = upload.isSuccess && progress?.failed.length === 0;
+  const isDisabled = !isReady || users.length === 0 || preview.isPending;
   const label =
     progress && !upload.isPending ? "Try again" : `${undo ? "Unmark" : "Mark"} ${plural(users.length, "user")}`;
   return (
@@ -43,12 +59,13 @@ export function MarkFinishedDialog({ campaignId, onClose }: { campaignId: string
           <Button onClick={() => stop("The upload was stopped. The changes so far are kept.")}>Stop</Button>
         )
       }
-      action={isDone ? undefined : { label, run: upload.mutate, isDisabled: !isReady || users.length === 0 }}
+      action={isDone ? undefined : { label, run: upload.mutate, isDisabled }}
     >
       {progress ? (
         <>
           <UploadResult
             {...progress}
+            warnings={warningsOf(progress)}
             failed={[...progress.failed, ...dates.rejected]}
             total={users.length + dates.rejected.length}
             warning={warning}
@@ -66,8 +83,13 @@ export function MarkFinishedDialog({ campaignId, onClose }: { campaignId: string
           </p>
           {fields}
           {!undo && listed.length > 0 && (
-            <DateFields list={list} dates={dates} onChoose={(choices) => setChosen({ ...choices, list })} />
+            <>
+              <DateFields columns={columns} dates={dates} onChoose={(choices) => setChosen({ ...choices, list })} />
+              <ColumnValues columns={columns} dateColumn={dates.column} rowCount={list.rows.length} />
+            </>
           )}
+          {!undo && <Warnings warnings={preview.data?.warnings} />}
+          <ErrorNotice error={preview.error} />
           <Checkbox
             label="Undo an earlier import"
             hint="These users can then get the campaign, unless they finished it here."
@@ -78,6 +100,15 @@ export function MarkFinishedDialog({ campaignId, onClose }: { campaignId: string
       )}
     </Dialog>
   );
+}
+
+/** Returns the node's warnings, with one about the backdated users of all batches. */
+function warningsOf({ warnings, backdated }: Progress): string[] {
+  if (backdated === 0) return warnings;
+  return [
+    ...warnings.filter((warning) => !warning.startsWith(BATCH_BACKDATED_WARNING)),
+    `The finish date of ${plural(backdated, "user")} became earlier. Unless this is a correction, import the file with the later dates again.`,
+  ];
 }
 
 function summarize({ changed, unchanged, failed }: Progress, total: number, undo: boolean): string {

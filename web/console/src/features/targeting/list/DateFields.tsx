@@ -2,33 +2,34 @@ import type { ReactNode } from "react";
 import { formatDateTime, plural } from "@/lib/format";
 import { Select } from "@/ui/Field";
 import { Notice } from "@/ui/Notice";
-import { type DateChoices, type Dates, otherColumns } from "./dates";
-import type { UserList } from "./parse";
-import type { DateOrder } from "./pastTime";
+import type { Column } from "./columns";
+import type { DateOrder } from "./dateOrder";
+import type { DateChoices, Dates } from "./dates";
 import { Failures } from "./UploadResult";
 
 const ORDERS = { "": "Choose an order", "day-first": "Day first", "month-first": "Month first" };
 
 interface DateFieldsProps {
-  list: UserList;
+  /** The columns beside the IDs. */
+  columns: Column[];
   dates: Dates;
   onChoose: (choices: DateChoices) => void;
 }
 
-export function DateFields({ list, dates, onChoose }: DateFieldsProps): ReactNode {
-  const { column, order, ambiguous, example, rejected } = dates;
-  const columns = otherColumns(list).map((index) => [String(index), list.columns[index] ?? ""] as const);
+export function DateFields({ columns, dates, onChoose }: DateFieldsProps): ReactNode {
+  const { column, order, ambiguous, halfConverted, damaged, example, rejected } = dates;
+  const options = columns.map(({ index, name }) => [String(index), name] as const);
   return (
     <>
       {columns.length > 0 && (
         <div className="fields">
           <Select
             label="Column with finish dates"
-            options={[["", "Choose a column"], ["none", "No dates"], ...columns]}
+            options={[["", "Choose a column"], ["none", "No dates"], ...options]}
             value={column}
             onChange={(next) => onChoose({ column: next })}
           />
-          {ambiguous && (
+          {(ambiguous || halfConverted) && (
             <Select<DateOrder | "">
               label="Date order"
               options={ORDERS}
@@ -47,6 +48,18 @@ export function DateFields({ list, dates, onChoose }: DateFieldsProps): ReactNod
       {ambiguous && !order && (
         <Notice tone="warning">
           The dates are ambiguous. Choose whether the day or the month comes first in dates like “{ambiguous}”.
+        </Notice>
+      )}
+      {halfConverted && (
+        <Notice tone="warning">
+          A spreadsheet seems to have changed the slashes of some dates to points, and the other dates start with the
+          month. Check the date order for dates like “{halfConverted}”.
+        </Notice>
+      )}
+      {damaged && (
+        <Notice tone="warning">
+          The column “{damaged.name}” may hold dates that a spreadsheet has made unreadable, such as “{damaged.cell}”.
+          To keep the dates, upload the original export without saving it in a spreadsheet.
         </Notice>
       )}
       {example && (

@@ -9,7 +9,7 @@ const PREVIEW_ROWS = 4;
 /** A line of IDs has one column per ID. */
 const COLUMNS_MAX = 300;
 
-const shorten = (text = ""): string => (text.length > 40 ? `${text.slice(0, 40)}…` : text);
+export const shorten = (text = ""): string => (text.length > 40 ? `${text.slice(0, 40)}…` : text);
 const examples = (ids: string[]): string => formatList(ids.map((id) => `“${shorten(id)}”`));
 
 export function ListPreview({

@@ -1,123 +1,95 @@
-// Reads the past times in a column of an export. The CLI has the same rules in src/cli/input/past_time.rs.
-// `Date.parse` is not used, because it guesses, and differs between browsers.
+// Reads a past time in an export: its date, then its time of day, then its zone. The CLI has the same rules in
+// src/cli/input/past_time.rs. `Date.parse` is not used, because it guesses, and differs between browsers.
 
-export type DateOrder = "day-first" | "month-first";
+import { type DateOrder, normalize, withYearFirst } from "./dateOrder";
+import { readZone } from "./exportZone";
 
 const MONTHS = "january february march april may june july august september october november december".split(" ");
-/** The offsets of unambiguous zone abbreviations, in hours. */
-const ZONES = new Map(
-  Object.entries({
-    cet: 1,
-    cest: 2,
-    eet: 2,
-    eest: 3,
-    est: -5,
-    edt: -4,
-    cdt: -5,
-    mst: -7,
-    mdt: -6,
-    pst: -8,
-    pdt: -7,
-    jst: 9,
-    aest: 10,
-    aedt: 11,
-  }),
-);
-const HOUR_MS = 3_600_000;
+/** How far the clocks of any time zone are ahead of UTC. */
+const ZONE_AHEAD_MAX_MS = 14 * 3_600_000;
 
-/** In seconds, milliseconds or microseconds. */
-const UNIX_TIME = /^(\d{10}|\d{13}|\d{16})(?:[.,](\d*))?$/;
-const EITHER_ORDER = /^(\d\d?)[/-](\d\d?)[/-](\d{4}|\d\d)(?!\d)/;
-/** Weekdays, and the extra words in `3rd of December`. */
-const FILLER = /^(mon|tue|wed|thu|fri|sat|sun)[a-z]*[,. ]+|(?<=\d)(st|nd|rd|th)\b( of)?/g;
+const INVALID = "is not a valid date. Write it like 2026-12-03 or 2026-12-03 14:05 +01:00.";
+const UNKNOWN_ZONE = "has an unknown time zone. Use a name like Europe/Berlin, or an offset like +01:00.";
+const FUTURE = "is in the future.";
+
+/** Seconds, milliseconds or microseconds. */
+const UNIX_TIME = /^(?<whole>\d{10}|\d{13}|\d{16})(?:[.,](?<fraction>\d*))?$/;
+/** The extra words in `3rd of December`. */
+const ORDINAL = /(?<=\d)(st|nd|rd|th)\b( of)?/g;
 const DATES = [
+  // 20261203
   /^(?<year>\d{4})(?<month>\d\d)(?<day>\d\d)(?!\d)/,
-  /^(?<year>\d{4})[-/. ]+(?<month>\d\d?|[a-z]{3,})[-/. ]+(?<day>\d\d?)(?!\d)/,
-  /^(?<day>\d\d?)[-/.](?<month>\d\d?|[a-z]{3})[-/.](?<year>\d{4}|\d\d)(?![\d:])/,
-  /^(?<day>\d\d?)\. (?<month>\d\d?)\. (?<year>\d{4})(?!\d)/,
-  /^(?<day>\d\d?)[-/. ]*(?<month>[a-z]{3,})[-/., ]*(?<year>\d{4})(?!\d)/,
-  /^(?<month>[a-z]{3,})[-/. ]*(?<day>\d\d?)[-/., ]+(?<year>\d{4})(?!\d)/,
+  // 2026-12-03 or 2026 Dec 3
+  /^(?<year>\d{4})[-/. ]+(?<month>\d\d?|[a-z]{3,})[-/. ]+(?<day>\d\d?)(?![\d:])/,
+  // 3 December 2026
+  /^(?<day>\d\d?)[-/. ]*(?<month>[a-z]{3,})[-/., ]*(?<year>\d{4})(?![\d:])/,
+  // Dec 3, 2026
+  /^(?<month>[a-z]{3,})[-/. ]*(?<day>\d\d?)[-/., ]+(?<year>\d{4})(?![\d:])/,
 ];
+/** `14:05`, `t140500`, `at 2:05:00.25 pm` or `2 pm`. */
 const CLOCK =
-  /^[, ]*(?:(?:at |t)?(\d\d?)(?:[:.]?(\d\d)(?::?(\d\d)(?:[.,](\d+))?)?|(?= ?[ap]\.?m)) ?(?:([ap])\.?m\b\.?)?)?[, ]*(.*)$/;
-const OFFSET = /^(?:z|(?:utc|gmt)? ?(?:([+-])([01]?\d)(?::?([0-5]\d))?(?: [a-z]+| ?[[(].*[\])])?)?)$/;
+  /^(?:at |t)?(?<hour>\d\d?)(?:[:.]?(?<minute>\d\d)(?::?(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?)?(?: ?(?<half>[ap])\.?m\b\.?)?/;
 
-const normalize = (cell: string): string =>
-  cell
-    .normalize("NFKC")
-    .replace(/[\u2010-\u2013\u2212]/g, "-")
-    .replace(/\s+/g, " ")
-    .trim()
-    .toLowerCase();
-
-/** Returns the order that the cells prove, or any order if it does not matter. Otherwise returns an ambiguous cell. */
-export function detectOrder(cells: string[]): { order?: DateOrder; ambiguous?: string } {
-  const proofs = new Map<DateOrder, string>();
-  let ambiguous: string | undefined;
-  for (const cell of cells) {
-    const [, first = 0, second = 0, year = 0] = EITHER_ORDER.exec(normalize(cell))?.map(Number) ?? [];
-    const lower = Math.min(first, second);
-    if (first === second || lower < 1 || lower > 12 || Math.max(first, second) > 31) continue;
-    if (second > 12) proofs.set("month-first", cell);
-    // `26/12/03` proves nothing, because it may start with the year.
-    else if (first > 12 && year > 99) proofs.set("day-first", cell);
-    else ambiguous ??= cell;
-  }
-  if (proofs.size === 1) return { order: [...proofs.keys()][0] };
-  ambiguous ??= proofs.get("month-first");
-  return ambiguous ? { ambiguous } : { order: "day-first" };
+/** Milliseconds that were read from the start of a text, and the text after them. */
+interface Part {
+  ms: number;
+  rest: string;
 }
 
 /** Returns the time in a cell, or the reason why it has none. A time without a zone is in UTC. */
 export function readPastTime(cell: string, order: DateOrder, now: number): number | string {
-  const at = readTime(normalize(cell), order);
-  if (Number.isNaN(at) || at < 0) return "is not a valid date. Write it like 2026-12-03 or 2026-12-03 14:05 +01:00.";
-  return at > now ? "is in the future." : at;
+  const text = normalize(cell);
+  const unixMs = readUnixTimeMs(text);
+  if (unixMs !== undefined) return unixMs <= now ? unixMs : FUTURE;
+
+  const date = readDate(withYearFirst(text, order).replace(ORDINAL, ""));
+  const clock = date && readClock(date.rest);
+  if (!date || !clock) return INVALID;
+  const zone = readZone(clock.rest);
+  if (!zone) return /^[[(]?\p{L}/u.test(clock.rest) ? UNKNOWN_ZONE : INVALID;
+
+  const local = date.ms + clock.ms;
+  const at = local - zone.offsetMs(local);
+  if (Number.isNaN(at) || at < 0) return INVALID;
+  if (at <= now) return at;
+  // A recent local time in Tokyo is in the future if it is read as UTC.
+  return zone.isGuessed && at <= now + ZONE_AHEAD_MAX_MS ? now : FUTURE;
 }
 
-function readTime(cell: string, order: DateOrder): number {
-  const unix = UNIX_TIME.exec(cell);
-  if (unix) return Number(`${unix[1]}${unix[2] ?? ""}000`.slice(0, 13));
-  const text = cell.replace(EITHER_ORDER, order === "day-first" ? "$1.$2.$3" : "$2.$1.$3").replace(FILLER, "");
-  const date = DATES.find((pattern) => pattern.test(text))?.exec(text);
-  // `detectOrder` ignores a date like `Thu 03/12/2026`, so its order is unknown.
-  if (!date?.groups || EITHER_ORDER.test(text)) return NaN;
-  const [, hour = "0", minute = "0", second = "0", fraction = "", half, zone = ""] =
-    CLOCK.exec(text.slice(date[0].length)) ?? [];
-  if (Number(hour) > (half ? 12 : 23) || Number(minute) > 59 || Number(second) > 60) return NaN;
-  const hours = half ? (Number(hour) % 12) + (half === "p" ? 12 : 0) : Number(hour);
-  const clockMs = Date.UTC(1970, 0, 1, hours, Number(minute), Number(second), Number(`${fraction}000`.slice(0, 3)));
-  return toUtc(startOfDay(date.groups) + clockMs, zone);
+function readUnixTimeMs(text: string): number | undefined {
+  const { whole, fraction = "" } = UNIX_TIME.exec(text)?.groups ?? {};
+  return whole === undefined ? undefined : Number(`${whole}${fraction}000`.slice(0, 13));
 }
 
-function startOfDay({ year = "", month = "", day }: Record<string, string>): number {
-  const index = Number(month) ? Number(month) - 1 : MONTHS.findIndex((name) => name.startsWith(month));
-  const start = new Date(0).setUTCFullYear(Number(year.padStart(4, "20")), index, Number(day));
-  return new Date(start).getUTCMonth() === index ? start : NaN;
+const textAfter = (match: RegExpExecArray): string => match.input.slice(match[0].length).replace(/^[, ]+/, "");
+
+/** Reads the start of a day in UTC. */
+function readDate(text: string): Part | undefined {
+  const match = DATES.find((pattern) => pattern.test(text))?.exec(text);
+  if (!match) return undefined;
+  const { year, month = "", day } = match.groups ?? {};
+  const monthIndex = /\d/.test(month) ? Number(month) - 1 : MONTHS.findIndex((name) => name.startsWith(month));
+  const ms = new Date(0).setUTCFullYear(Number(year), monthIndex, Number(day));
+  // A date that does not exist, such as 30 February, ends up in another month.
+  return new Date(ms).getUTCMonth() === monthIndex ? { ms, rest: textAfter(match) } : undefined;
 }
 
-/** Converts a time on the clocks of `zone`. */
-function toUtc(local: number, zone: string): number {
-  if (!zone.includes("/") || OFFSET.test(zone)) return local - offsetMs(zone);
-  try {
-    return local - namedOffsetMs(zone, local - namedOffsetMs(zone, local));
-  } catch {
-    // The zone is unknown.
-    return NaN;
+/** Reads the time since midnight, which is 0 if the text has none. */
+function readClock(text: string): Part | undefined {
+  const match = CLOCK.exec(text);
+  if (!match) return { ms: 0, rest: text };
+  const { hour, minute, second = "0", fraction = "", half } = match.groups ?? {};
+  let hours = Number(hour);
+  if (half) {
+    if (hours < 1 || hours > 12) return undefined;
+    hours = (hours % 12) + (half === "p" ? 12 : 0);
+  } else if (minute === undefined) {
+    return undefined;
   }
-}
-
-function offsetMs(zone: string): number {
-  const [match, sign, hours = 0, minutes = 0] = OFFSET.exec(zone) ?? [];
-  if (match === undefined) return (ZONES.get(zone) ?? NaN) * HOUR_MS;
-  return (sign === "-" ? -1 : 1) * (Number(hours) * HOUR_MS + Number(minutes) * 60_000);
-}
-
-/** Creating a format for each row would take seconds. */
-const zoneFormats = new Map<string, Intl.DateTimeFormat>();
-
-function namedOffsetMs(timeZone: string, at: number): number {
-  const format = zoneFormats.get(timeZone) ?? new Intl.DateTimeFormat("en", { timeZone, timeZoneName: "longOffset" });
-  zoneFormats.set(timeZone, format);
-  return offsetMs(normalize(format.format(at)).replace(/.*gmt/, ""));
+  const minutes = Number(minute ?? 0);
+  if (hours > 23 || minutes > 59 || Number(second) > 60) return undefined;
+  // Unix time has no leap seconds.
+  const seconds = Math.min(Number(second), 59);
+  const milliseconds = Number(`${fraction}000`.slice(0, 3));
+  return { ms: Date.UTC(1970, 0, 1, hours, minutes, seconds, milliseconds), rest: textAfter(match) };
 }

@@ -14,6 +14,8 @@ export interface Failure {
 export interface Progress {
   changed: number;
   unchanged: number;
+  /** How many users' finish dates became earlier. */
+  backdated: number;
   failed: Failure[];
   warnings: string[];
 }
@@ -21,6 +23,7 @@ export interface Progress {
 /** Sends one batch. Sending a user twice must be harmless. */
 type Send = (users: string[]) => Promise<{
   results: { status: string; detail?: string | null; retry_after?: number | null }[];
+  backdated?: number;
   warnings?: string[] | null;
 }>;
 
@@ -48,7 +51,7 @@ export function useUpload(users: string[], send: Send): Upload {
 
 /** Yields the totals at the start and after each request. */
 async function* sendAll(users: string[], send: Send, signal: AbortSignal): AsyncGenerator<Progress> {
-  const progress: Progress = { changed: 0, unchanged: 0, failed: [], warnings: [] };
+  const progress: Progress = { changed: 0, unchanged: 0, backdated: 0, failed: [], warnings: [] };
   yield { ...progress };
   for (let start = 0; start < users.length; start += BATCH_SIZE) {
     let pending = users.slice(start, start + BATCH_SIZE);
@@ -68,7 +71,8 @@ async function* sendAll(users: string[], send: Send, signal: AbortSignal): Async
 
 /** Adds the results to `progress`, and returns the users to retry. */
 async function sendBatch(users: string[], send: Send, progress: Progress, canRetry: boolean): Promise<string[]> {
-  const { results, warnings } = await send(users);
+  const { results, backdated = 0, warnings } = await send(users);
+  progress.backdated += backdated;
   progress.warnings.push(...(warnings ?? []));
   const retries: string[] = [];
   for (const [index, user] of users.entries()) {
