@@ -115,7 +115,7 @@ impl Finished {
         }
         if !report.rejected.is_empty() {
             bail!(
-                "{} rejected; hint: it is safe to run the command again with the corrected list",
+                "{} rejected; hint: fix the causes above; it is safe to run the command again",
                 output::count(report.rejected.len() as u64, "row")
             );
         }
