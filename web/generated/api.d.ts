@@ -1739,6 +1739,8 @@ export interface components {
             warnings?: string[];
         };
         FinishedAnswer: {
+            backdated?: number;
+            known?: number;
             marked: number;
             results: components["schemas"]["FinishedResult"][];
             unchanged: number;

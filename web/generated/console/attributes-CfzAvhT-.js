@@ -1,1 +1,0 @@
-import{An as e,Zn as t,kn as n}from"./index-BdnHMJY8.js";var r=t({queryKey:[`attributes`],queryFn:({signal:t})=>e(n.GET(`/v1/attributes`,{signal:t})),staleTime:6e4});export{r as t};

@@ -1,1 +1,0 @@
-import{Mn as e,Nn as t,Pn as n,f as r}from"./index-BdnHMJY8.js";var i=t=>`${e}record-${t}`,a=({path:e,name:t})=>n(i(e),t);function o(e,n){let a=r(e).filter(e=>e.path===n);return a.find(({name:e})=>e===t(i(n)))??a[0]??null}export{o as n,a as t};

@@ -1,1 +1,0 @@
-import{r}from"./rolldown-runtime-BLXQ4ufn.js";import{Sr as t,Tn as n,f as e,h as i,p as a}from"./index-BdnHMJY8.js";var o=r(t(),1);function s(){return o.useSyncExternalStore(i,a),e(n().name)}export{s as t};
