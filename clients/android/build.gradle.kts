@@ -1,8 +1,10 @@
-// This file has never run. pom.xml compiles and tests the same sources.
 plugins {
     id("com.android.library")
-    id("org.jetbrains.kotlin.android")
 }
+
+// Android Gradle plugin 9 compiles Kotlin itself, and rejects the Kotlin plugin that version 8 needs.
+val hasBuiltInKotlin = extensions.findByName("kotlin") != null
+if (!hasBuiltInKotlin) pluginManager.apply("org.jetbrains.kotlin.android")
 
 android {
     namespace = "engage.android"
@@ -15,8 +17,10 @@ android {
         sourceCompatibility = JavaVersion.VERSION_17
         targetCompatibility = JavaVersion.VERSION_17
     }
-    sourceSets["main"].java.srcDir("../kotlin")
-    sourceSets["main"].assets.srcDir("../webview")
+    sourceSets.named("main") {
+        kotlin.directories.add("../kotlin")
+        assets.directories.add("../webview")
+    }
 }
 
 tasks.withType<org.jetbrains.kotlin.gradle.tasks.KotlinCompile>().configureEach {
