@@ -399,3 +399,30 @@ test("an urgent view is not locked for a host that cannot unlock it", async () =
   await host.tap("Later");
   await host.last("dismiss");
 });
+
+/** Loads the renderer as it runs after Android's `WebView.pauseTimers()`. */
+async function loadWithPausedTimers() {
+  const host = await load();
+  await host.page.evaluate("void (window.setTimeout = window.setInterval = window.MessageChannel = () => 0)");
+  return host;
+}
+
+test("without timers, a button's link and request still come before closed", async () => {
+  const host = await loadWithPausedTimers();
+  await host.offer({ ...BANNER, kind: "modal", buttons: [{ text: "OK", href: "/plans", request: "feedback" }] });
+  await host.tap("OK");
+  await host.last("closed");
+  assert.deepEqual(host.actions().map(({ type }) => type), ["shown", "complete", "request", "open_url", "closed"]);
+});
+
+test("without timers, a survey ends its double-tap guard, and reports answers that the host has not saved", async () => {
+  const host = await loadWithPausedTimers();
+  await host.offer({ ...SURVEY, closable: false }, { reports_saved: true });
+  await host.rate(9);
+  await host.page.locator(".panel:not(.shielded)").waitFor();
+  await host.tap("Skip");
+  await host.page.getByText("Close").waitFor();
+  await host.fit();
+  await host.tap("Close");
+  await host.last("closed");
+});

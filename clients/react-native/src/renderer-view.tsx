@@ -14,6 +14,8 @@ import type { OpenView } from "./view-queue.ts";
 
 /** The time that a WebView has to load the renderer and report the view's size. */
 const START_MS = 15_000;
+/** The time that the renderer has to close a view after the back button. */
+const CLOSE_MS = 2_000;
 /** The number of WebViews that may fail in a row, without any input from the user, before the view is abandoned. */
 const FAILURES_MAX = 3;
 const SOURCE = { html };
@@ -39,6 +41,7 @@ export function RendererView(props: RendererOptions & { readonly view: OpenView 
   const { report } = useContext(ProviderContext);
   const webView = useRef<WebView>(null);
   const failures = useRef(0);
+  const isLocked = useRef(false);
   const [webViewKey, setWebViewKey] = useState(0);
   /** Replaced each time the renderer loads, because it then needs the settings and the offer again. */
   const [bridge, setBridge] = useState<{ send(message: HostMessage): void }>();
@@ -88,7 +91,11 @@ export function RendererView(props: RendererOptions & { readonly view: OpenView 
     const { subject } = view;
     const { id, window, payload, revision, nextStep: step, steps, settleOn: settle_on, data, urgent } = subject;
     bridge.send({ type: "offer", id, window, payload, revision, step, steps, settle_on, data, draft: view.draft(), reports_saved: true, urgent, locked: urgent });
-    view.onUnlock(() => bridge.send({ type: "unlock", id, window }));
+    isLocked.current = !!urgent;
+    view.onUnlock(() => {
+      isLocked.current = false;
+      bridge.send({ type: "unlock", id, window });
+    });
     const stops = [
       subject.on("update", () => bridge.send({ type: "update", id, window, payload: subject.payload, revision: subject.revision })),
       subject.on("progress", () => bridge.send({ type: "progress", id, window, step: subject.nextStep - 1, data: subject.data })),
@@ -101,12 +108,19 @@ export function RendererView(props: RendererOptions & { readonly view: OpenView 
   const isClosable = size?.closable;
   useEffect(() => {
     if (!bridge || !isClosable) return undefined;
+    let closeTimer: ReturnType<typeof setTimeout> | undefined;
     const back = BackHandler.addEventListener("hardwareBackPress", () => {
+      if (isLocked.current) return true;
       bridge.send({ type: "back" });
+      // A WebView that does not respond would keep every touch and the back button from the app.
+      closeTimer ??= setTimeout(view.dismiss, CLOSE_MS);
       return true;
     });
-    return () => back.remove();
-  }, [bridge, isClosable]);
+    return () => {
+      back.remove();
+      clearTimeout(closeTimer);
+    };
+  }, [bridge, isClosable, view]);
 
   const openUrl = async (url: string): Promise<void> => {
     try {

@@ -37,6 +37,8 @@ export interface OpenView {
   onUnlock(listener: () => void): void;
   /** Closes the view without an ack. It is tried again on the next screen, or when the app returns. */
   abandon(): void;
+  /** Acts like the close button, without the renderer. */
+  dismiss(): void;
 }
 
 export interface ViewQueue {
@@ -223,6 +225,11 @@ export function createViewQueue(
       draft: () => draft.read() as Draft | undefined,
       isFinished: () => entry.isFinished,
       abandon: () => end(entry.isFinished ? "close" : "release"),
+      dismiss() {
+        if (current !== opening) return;
+        if (!entry.isFinished) applyEvent({ type: "dismiss", step: subject.nextStep - 1 });
+        end("close");
+      },
       apply: applyEvent,
       setYielding(isYielding) {
         if (isYielding === !!opening.isYielding) return;

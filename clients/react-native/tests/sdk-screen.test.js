@@ -291,6 +291,20 @@ describe("S4", () => {
     await app.waitForDelivery("dismissed", "pay");
   });
 
+  test("the back button dismisses a view whose renderer does not respond, but only once it is unlocked", async () => {
+    await start();
+    await app.publish("pay", message("modal", "Pay"), URGENT);
+    const page = await seen("Pay");
+    await page.evaluate("void (engageRenderer.receive = () => {})");
+    expect(pressBack()).toBe(true);
+    pass(3000);
+    await expectState("pay", "shown");
+    expect(pressBack()).toBe(true);
+    pass(2000);
+    await app.waitForDelivery("dismissed", "pay");
+    await app.showingNothing();
+  });
+
   test("keys keep a view locked, and it is locked again after a while in the background", async () => {
     await start();
     await app.publish("pay", message("modal", "Pay"), URGENT);

@@ -8,6 +8,7 @@ import { createPanel } from "../ui/frame/panel.ts";
 import { type Payload, slotOf } from "../ui/content/payload.ts";
 import { createSpeech, type Speech } from "../ui/content/speech.ts";
 import { createSurvey } from "../ui/surveys/survey.ts";
+import { startTimer } from "../ui/frame/timer.ts";
 import type { Subject } from "../ui/frame/view.ts";
 import type { ProgressMessage, UpdateMessage } from "../protocol/wire.ts";
 import type { Draft, Offer, RenderablePayload, RendererMessage, ViewEvent } from "./bridge.ts";
@@ -122,7 +123,7 @@ export function openView(
     panel.close();
     onRemoved();
     // A click on a link closes the view first, but `closed` must be the last message.
-    if (sendsClosed) setTimeout(() => send({ type: "closed" }));
+    if (sendsClosed) startTimer(0, () => send({ type: "closed" }));
   };
 
   const preferred = (): string[] => [language() || navigator.languages].flat();

@@ -5,6 +5,7 @@
  * Timed guards work through hit testing (see `.arriving` and `.shielded` in the styles), so they never block the
  * keyboard or assistive technology.
  */
+import { startTimer } from "./timer.ts";
 
 /** A user cannot react to a new view sooner than this. */
 const ARRIVAL_MS = 400;
@@ -67,7 +68,7 @@ export function isSlip(event: Event, isInView: boolean): boolean {
   if (isStrayPress(event, isInView)) return true;
   if (type === "click" && isInView) {
     click = event;
-    setTimeout(() => {
+    startTimer(0, () => {
       if (click === event) click = undefined;
     });
   }
@@ -92,12 +93,12 @@ export interface Guard {
 /** `isDrawn` is false while a tour positions its card. `drawn` is called once the card is visible. */
 export function createGuard(element: HTMLElement, isDrawn: () => boolean, drawn: () => void): Guard {
   const { classList, style } = element;
-  let timer: ReturnType<typeof setTimeout> | undefined;
+  let cancelTimer: (() => void) | undefined;
   let frame = 0;
   let shieldedBy: MouseEvent | undefined;
 
   const cancel = (): void => {
-    clearTimeout(timer);
+    cancelTimer?.();
     cancelAnimationFrame(frame);
   };
 
@@ -112,10 +113,10 @@ export function createGuard(element: HTMLElement, isDrawn: () => boolean, drawn:
     style.setProperty("--click-bottom", `${innerHeight - cause.clientY}px`);
     classList.add("shielded");
     shieldedBy = cause;
-    setTimeout(() => {
+    startTimer(DOUBLE_CLICK_MS, () => {
       if (spent === cause) spent = undefined;
       if (shieldedBy === cause) classList.remove("shielded");
-    }, DOUBLE_CLICK_MS);
+    });
   };
 
   const awaitDrawing = (): void => {
@@ -123,7 +124,7 @@ export function createGuard(element: HTMLElement, isDrawn: () => boolean, drawn:
       frame = requestAnimationFrame(awaitDrawing);
       return;
     }
-    timer = setTimeout(() => classList.remove("arriving"), ARRIVAL_MS);
+    cancelTimer = startTimer(ARRIVAL_MS, () => classList.remove("arriving"));
     drawn();
   };
 

@@ -11,6 +11,7 @@ import { asksNumber, numberLangs, shuffled } from "./questions.ts";
 import type { Speech } from "../content/speech.ts";
 import { createForm, type SurveyForm } from "./survey-form.ts";
 import { pageAt, pageStart } from "./survey-pages.ts";
+import { startTimer } from "../frame/timer.ts";
 import { button, cross, headline, logo, onPages, overline, paragraph, type Stage, type View } from "../frame/view.ts";
 
 /** So many bytes each question that is still to come can count on. */
@@ -145,9 +146,9 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
   /** Thanks the user, but only once the answers cannot be lost. */
   const finish = (): void => {
     if (subject.saved === false) {
-      const timer = setTimeout(() => draw(true), SAVE_WAIT_MS);
+      const cancelTimer = startTimer(SAVE_WAIT_MS, () => draw(true));
       subject.on?.("saved", () => {
-        clearTimeout(timer);
+        cancelTimer();
         finish();
       });
       return;
