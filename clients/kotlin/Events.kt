@@ -26,7 +26,7 @@ internal class Events(
 
     val awaitsResponse: Boolean get() = byRef.isNotEmpty()
 
-    fun add(event: String, properties: JSONObject?) {
+    fun add(event: String, properties: JSONObject?, atMs: Long) {
         if (event.toByteArray().size !in 1..NAME_MAX_BYTES || event.any(Char::isISOControl)) {
             return report("invalid_event", "track: the name must be 1 to 128 bytes without control characters")
         }
@@ -34,7 +34,7 @@ internal class Events(
         expire()
         if (byRef.size >= KEYS_MAX) return report("outbox_full", "track: $KEYS_MAX events are unconfirmed")
         val entry = jsonOf("event" to event, "properties" to properties, "id" to UUID.randomUUID().toString())
-        byRef[nextRef()] = entry.put("at", System.currentTimeMillis())
+        byRef[nextRef()] = entry.put("at", atMs)
         save()
         flush()
     }

@@ -20,7 +20,7 @@ internal class Session(
     store: Store,
     private val worker: Worker,
     val listener: Listener,
-    http: OkHttpClient = OkHttpClient(),
+    http: OkHttpClient = newHttpClient(),
 ) {
     /** Chooses and shows the views. */
     interface Listener {
@@ -108,9 +108,9 @@ internal class Session(
         return isStored
     }
 
-    fun track(event: String, properties: JSONObject?) {
+    fun track(event: String, properties: JSONObject?, atMs: Long = System.currentTimeMillis()) {
         if (state == State.CLOSED) return worker.report("closed", "track: the client has closed")
-        events.add(event, properties)
+        events.add(event, properties, atMs)
         postEventsSoon()
     }
 

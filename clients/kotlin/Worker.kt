@@ -21,11 +21,13 @@ internal fun newWorkerThread(): ScheduledExecutorService = ScheduledThreadPoolEx
 
 /** Runs actions in order, and reports their exceptions. */
 internal class Worker(private val thread: ScheduledExecutorService, val clock: Clock, val report: Report) {
-    fun submit(action: () -> Unit): Future<*> = CompletableFuture.runAsync({ run(action) }, thread)
+    fun submit(action: () -> Unit): Future<*> = CompletableFuture.runAsync({ guard(action) }, thread)
 
-    fun schedule(ms: Long, action: () -> Unit): Future<*> = thread.schedule({ run(action) }, ms, TimeUnit.MILLISECONDS)
+    fun schedule(ms: Long, action: () -> Unit): Future<*> =
+        thread.schedule({ guard(action) }, ms, TimeUnit.MILLISECONDS)
 
-    private fun run(action: () -> Unit) {
+    /** Runs an action on the calling thread. */
+    fun guard(action: () -> Unit) {
         runCatching(action).onFailure { report("internal", it.toString()) }
     }
 }

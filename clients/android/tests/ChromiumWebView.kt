@@ -43,6 +43,7 @@ class ChromiumWebView : ShadowWebView() {
             }
         }
         Harness.call("open", id, url.removePrefix("file:///android_asset/"), "EngageHost")
+        if (hasPausedTimers) Harness.call("evaluate", id, "void (window.setTimeout = window.setInterval = () => 0)")
     }
 
     @Implementation
@@ -85,6 +86,9 @@ class ChromiumWebView : ShadowWebView() {
 
         /** While true, a new WebView never reports that it has loaded. */
         var isHanging = false
+
+        /** While true, a new WebView's timers never fire. */
+        var hasPausedTimers = false
 
         /** While true, `shown` waits for [releaseShown], so that a test can act before the library's timers start. */
         @Volatile var holdsShown = false

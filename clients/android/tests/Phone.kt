@@ -66,6 +66,7 @@ abstract class Phone {
     fun reset() {
         ChromiumWebView.version = 105
         ChromiumWebView.isHanging = false
+        ChromiumWebView.hasPausedTimers = false
         ChromiumWebView.releaseShown()
         SystemBars.isKeyboardOpen = false
         messageClock = System::currentTimeMillis

@@ -12,7 +12,10 @@ internal enum class Input { KEY, TAP }
 internal class Activities(private val onInput: (Input) -> Unit, private val onChange: () -> Unit) :
     Application.ActivityLifecycleCallbacks {
     private val started = HashSet<Activity>()
-    private val resumed = HashMap<Activity, WindowListener>()
+    private val resumed = HashSet<Activity>()
+
+    /** These stay until the stop, because a paused Activity can still shrink to a picture-in-picture window. */
+    private val windowListeners = HashMap<Activity, WindowListener>()
 
     /** These stay through a pause. Otherwise each resume would add one, once another library has wrapped them. */
     private val inputCallbacks = HashMap<Activity, InputCallback>()
@@ -25,7 +28,9 @@ internal class Activities(private val onInput: (Input) -> Unit, private val onCh
     val isResumed: Boolean get() = latest in resumed
 
     fun clear() {
-        resumed.keys.toList().forEach(::onActivityPaused)
+        resumed.toList().forEach(::onActivityPaused)
+        windowListeners.values.forEach(WindowListener::remove)
+        windowListeners.clear()
         inputCallbacks.keys.toList().forEach(::removeInputCallback)
         started.clear()
         latest = null
@@ -44,18 +49,20 @@ internal class Activities(private val onInput: (Input) -> Unit, private val onCh
         // An Activity with a dialog's theme is too small for a view, which stays behind it.
         if (!activity.window.isFloating) {
             latest = activity
-            resumed.getOrPut(activity) { WindowListener(activity) }
+            resumed.add(activity)
+            windowListeners.getOrPut(activity) { WindowListener(activity) }
         }
         onActivityStarted(activity)
     }
 
     override fun onActivityPaused(activity: Activity) {
-        resumed.remove(activity)?.remove()
+        resumed.remove(activity)
         onChange()
     }
 
     override fun onActivityStopped(activity: Activity) {
         started.remove(activity)
+        windowListeners.remove(activity)?.remove()
         // A rotation keeps the connection.
         if (started.isEmpty() && !activity.isChangingConfigurations) isInForeground = false
         onChange()
@@ -63,7 +70,7 @@ internal class Activities(private val onInput: (Input) -> Unit, private val onCh
 
     override fun onActivityDestroyed(activity: Activity) {
         removeInputCallback(activity)
-        if (latest === activity) latest = resumed.keys.firstOrNull()
+        if (latest === activity) latest = resumed.firstOrNull()
         onChange()
     }
 
@@ -95,7 +102,7 @@ internal class Activities(private val onInput: (Input) -> Unit, private val onCh
         }
 
         override fun onWindowFocusChanged(hasFocus: Boolean) {
-            if (hasFocus) latest = activity
+            if (hasFocus && activity in resumed) latest = activity
             onChange()
         }
 

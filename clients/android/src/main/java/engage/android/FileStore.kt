@@ -6,7 +6,7 @@ import java.nio.file.Files
 import java.nio.file.StandardCopyOption
 import java.security.MessageDigest
 
-/** Stores each value in its own file. A write is atomic, and synced before it returns. */
+/** Stores each value in its own file. A write is atomic and synced. Use the store only after the [FirstUnlock]. */
 internal class FileStore(private val folder: File) : Store {
     override fun get(key: String): String? = fileOf(key).takeIf { it.exists() }?.readText()
 

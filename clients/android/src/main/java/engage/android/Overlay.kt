@@ -16,11 +16,16 @@ import kotlin.math.roundToInt
 
 private const val CORNER_WIDTH_MAX_DP = 480.0
 
+/** The time that the renderer has to close a view after the back button. */
+private const val CLOSE_MS = 2_000L
+
 /** Lays out a view's WebView above an Activity's whole window, whether or not the app draws edge to edge. */
-internal class Overlay(val activity: Activity, val view: OpenView, val renderer: Renderer) : FrameLayout(activity) {
+internal class Overlay(val activity: Activity, val view: OpenView, val renderer: Renderer, main: MainThread) :
+    FrameLayout(activity) {
     private val decor = activity.window.decorView as ViewGroup
     private val webView = renderer.webView
-    private val backButton = BackButton(activity) { renderer.send("""{"type":"back"}""") }
+    private val backButton = BackButton(activity) { main.guard(::goBack) }
+    private val closeTimeout = Runnable { main.guard(view::dismiss) }
 
     /** The renderer's latest `size` message. */
     private var size: JSONObject? = null
@@ -29,7 +34,7 @@ internal class Overlay(val activity: Activity, val view: OpenView, val renderer:
     /** The app's views behind a modal, and their own importance for accessibility. */
     private var covered: Map<View, Int>? = null
 
-    /** The app's view from which an urgent modal has taken the focus. */
+    /** The app's view from which the WebView has taken the focus. */
     private var interrupted: View? = null
 
     private val slot: String? get() = size?.getString("slot")
@@ -45,8 +50,10 @@ internal class Overlay(val activity: Activity, val view: OpenView, val renderer:
 
     fun detach() {
         backButton.setEnabled(false)
-        setModal(false)
+        removeCallbacks(closeTimeout)
         if (webView.hasFocus()) closeKeyboard()
+        setModal(false)
+        returnFocus()
         decor.removeView(this)
         removeView(webView)
         renderer.destroy()
@@ -81,6 +88,12 @@ internal class Overlay(val activity: Activity, val view: OpenView, val renderer:
     }
 
     override fun dispatchTouchEvent(event: MotionEvent?): Boolean = size != null && super.dispatchTouchEvent(event)
+
+    /** The WebView takes the focus as a modal, or when the user taps it. The window still has the old focus here. */
+    override fun requestChildFocus(child: View?, focused: View?) {
+        if (focusedChild == null) interrupted = decor.findFocus()
+        super.requestChildFocus(child, focused)
+    }
 
     /** Recent WebViews would apply the insets a second time. */
     override fun dispatchApplyWindowInsets(insets: WindowInsets?): WindowInsets? = insets
@@ -132,17 +145,29 @@ internal class Overlay(val activity: Activity, val view: OpenView, val renderer:
         if (isModal == (covered != null)) return
         covered?.forEach { (sibling, importance) -> sibling.importantForAccessibility = importance }
         covered = null
-        interrupted?.requestFocus()
-        interrupted = null
-        if (!isModal) return
+        if (!isModal) return returnFocus()
         val siblings = List(decor.childCount, decor::getChildAt) - this
         covered = siblings.associateWith { it.importantForAccessibility }
         for (sibling in siblings) sibling.importantForAccessibility = IMPORTANT_FOR_ACCESSIBILITY_NO_HIDE_DESCENDANTS
-        if (view.isUrgent) {
-            interrupted = decor.findFocus()
-            closeKeyboard()
-        }
+        if (view.isUrgent) closeKeyboard()
         webView.requestFocus()
+    }
+
+    private fun returnFocus() {
+        if (!webView.hasFocus()) return
+        if (interrupted?.takeIf { it.isShown }?.requestFocus() == true) return
+        // A window that loses its focused view would otherwise focus the app's first field.
+        val focusability = decor.descendantFocusability
+        decor.descendantFocusability = FOCUS_BLOCK_DESCENDANTS
+        webView.clearFocus()
+        decor.descendantFocusability = focusability
+    }
+
+    private fun goBack() {
+        if (view.isLocked) return
+        renderer.send("""{"type":"back"}""")
+        // A WebView that does not respond would keep every touch and the back button from the app.
+        postDelayed(closeTimeout, CLOSE_MS)
     }
 
     private fun closeKeyboard() {

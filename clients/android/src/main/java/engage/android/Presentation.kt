@@ -33,6 +33,9 @@ internal class Presentation(val entry: Entry, private val views: UserViews) : Op
     override val isUrgent: Boolean = delivery.isUrgent
     override val linkSchemes: JSONArray = session.linkSchemes
 
+    @Volatile override var isLocked: Boolean = false
+        private set
+
     /** Messages can still arrive after the queue has removed the view. */
     private val isCurrent: Boolean get() = views.queue.current === this
 
@@ -51,6 +54,7 @@ internal class Presentation(val entry: Entry, private val views: UserViews) : Op
         if (lockedMs > 0) return timers.set("unlock", lockedMs, views::update)
         lock = null
         signal("unlock")
+        isLocked = false
     }
 
     override fun detach(): Unit = submit {
@@ -59,6 +63,13 @@ internal class Presentation(val entry: Entry, private val views: UserViews) : Op
     }
 
     override fun receive(message: JSONObject): Unit = submit { apply(message) }
+
+    override fun dismiss(): Unit = submit {
+        val offer = delivery.offer
+        val step = minOf(offer.step, offer.getInt("steps")) - 1
+        if (!entry.isDone) apply(offer.pick("revision").put("type", "dismiss").put("step", step))
+        entry.close()
+    }
 
     override fun fail(code: String, cause: String): Unit = submit {
         if (!entry.isDone) views.worker.report(code, "cannot show ${delivery.offer["id"]}: $cause")
@@ -109,7 +120,8 @@ internal class Presentation(val entry: Entry, private val views: UserViews) : Op
     private fun sendOffer() {
         val offer = JSONObject(delivery.offer.toString()).put("type", "offer").put("reports_saved", true)
         offer.remove("ends_in_ms")
-        if (isUrgent) offer.put("locked", true)
+        isLocked = isUrgent
+        if (isLocked) offer.put("locked", true)
         send(offer.putOpt("draft", drafts.read(delivery.key)))
     }
 

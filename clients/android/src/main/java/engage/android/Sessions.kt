@@ -8,6 +8,7 @@ import android.os.Build
 import android.os.Process
 import android.os.SystemClock
 import engage.Clock
+import engage.KEYS_MAX
 import engage.RequestResult
 import engage.Session
 import engage.State
@@ -33,6 +34,7 @@ internal class Sessions(
     private val worker = Worker(libraryThread, clock) { code, message ->
         if (code != "cannot_connect" || network != null) main.report(code, message)
     }
+    private val firstUnlock = FirstUnlock(application, worker)
     private val store by lazy { FileStore(File(application.noBackupFilesDir, "engage")) }
     private val drafts by lazy { Drafts(store, worker.report) }
     private val connectivity by lazy { checkNotNull(application.getSystemService(ConnectivityManager::class.java)) }
@@ -51,15 +53,7 @@ internal class Sessions(
         submit(::start)
     }
 
-    fun setUser(next: String?): Unit = submit {
-        val isRunning = views?.let { it.session.state != State.CLOSED } ?: (user == null)
-        // Many apps start with null while they restore the session, so that removes no drafts.
-        if (disabledReason != null || (next == user && isRunning)) return@submit
-        endSession()
-        user = next
-        drafts.keepOnly(next)
-        if (next != null) startSession(next)
-    }
+    fun setUser(next: String?): Unit = submit { firstUnlock.runOrHold { changeUser(next) } }
 
     fun setContext(next: JSONObject): Unit = submit { context = next }
 
@@ -79,21 +73,31 @@ internal class Sessions(
 
     fun markInput(input: Input): Unit = submit { views?.markInput(input) }
 
-    fun track(event: String, properties: JSONObject?): Unit =
-        submit { viewsFor("track")?.session?.track(event, properties) }
+    fun track(event: String, properties: JSONObject?): Unit = submit {
+        val atMs = System.currentTimeMillis()
+        if (firstUnlock.isFull) {
+            main.report("outbox_full", "track: $KEYS_MAX calls are waiting for the first unlock")
+        } else {
+            firstUnlock.runOrHold { viewsFor("track")?.session?.track(event, properties, atMs) }
+        }
+    }
 
     fun request(campaign: String, onResult: (RequestResult) -> Unit): Unit =
         submit { viewsFor("request")?.request(campaign, onResult) ?: onResult(RequestResult.FAILED) }
 
     fun close(): Unit = submit {
         disabledReason = "a newer instance of Engage has replaced this one"
+        firstUnlock.release()
         endSession()
         networkCallback?.let(connectivity::unregisterNetworkCallback)
         networkCallback = null
     }
 
     private fun submit(action: () -> Unit) {
-        worker.submit(action)
+        worker.submit {
+            firstUnlock.check()
+            action()
+        }
     }
 
     private fun start() {
@@ -103,9 +107,10 @@ internal class Sessions(
             disabledReason = "\"$url\" is not an HTTP or HTTPS URL".also { main.report("disabled", it) }
         } else {
             disabledReason = null
+            firstUnlock.start()
             network = connectivity.activeNetwork
             networkCallback = NetworkCallback().also(connectivity::registerDefaultNetworkCallback)
-            drafts.expire()
+            firstUnlock.runOrHold { drafts.expire() }
         }
     }
 
@@ -113,6 +118,16 @@ internal class Sessions(
         if (Build.VERSION.SDK_INT >= 28) return Api28.processName()
         val processes = application.getSystemService(ActivityManager::class.java)?.runningAppProcesses
         return processes?.find { it.pid == Process.myPid() }?.processName
+    }
+
+    private fun changeUser(next: String?) {
+        val isRunning = views?.let { it.session.state != State.CLOSED } ?: (user == null)
+        // Many apps start with null while they restore the session, so that removes no drafts.
+        if (disabledReason != null || (next == user && isRunning)) return
+        endSession()
+        user = next
+        drafts.keepOnly(next)
+        if (next != null) startSession(next)
     }
 
     private fun startSession(user: String) {
@@ -136,6 +151,7 @@ internal class Sessions(
     private fun viewsFor(call: String): UserViews? {
         when {
             disabledReason != null -> main.report("disabled", "$call: $disabledReason")
+            firstUnlock.isPending -> main.report("locked", "$call: the phone has not been unlocked since its restart")
             views == null -> main.report("no_user", "$call: there is no user; hint: call setUser first")
         }
         return views

@@ -15,15 +15,21 @@ internal interface OpenView {
     val user: String
     val closesKeyboard: Boolean
 
-    /** An urgent modal closes the app's keyboard, and gives the focus back. Other urgent views stay above it. */
+    /** An urgent modal closes the app's keyboard. Other urgent views stay above it. */
     val isUrgent: Boolean
     val linkSchemes: JSONArray
+
+    /** Whether an urgent view still ignores input (S4). */
+    val isLocked: Boolean
 
     /** Applies a message from the renderer. */
     fun receive(message: JSONObject)
 
     /** Reports that the view's WebView is gone. Another one may follow. */
     fun detach()
+
+    /** Acts like the close button, without the renderer. */
+    fun dismiss()
 
     /** Closes the view without an ack, and reports the cause. */
     fun fail(code: String, cause: String)
@@ -35,6 +41,9 @@ internal interface Display {
 
     /** Sends a message to the renderer, unless `target` has left the screen. */
     fun send(target: OpenView, message: String)
+
+    /** Sets whether scenes must include the keyboard. Before Android 11, that costs a binder call per layout. */
+    fun watchKeyboard(isNeeded: Boolean) {}
 }
 
 internal data class Options(
@@ -61,6 +70,7 @@ internal class ViewHost(
     private var view: OpenView? = null
     private var overlay: Overlay? = null
     private var failures = 0
+    private var watchesKeyboard = false
 
     fun start(): Unit = application.registerActivityLifecycleCallbacks(activities)
 
@@ -96,14 +106,21 @@ internal class ViewHost(
     override fun send(target: OpenView, message: String): Unit =
         main.post { overlay?.takeIf { it.view === target }?.renderer?.send(message) }
 
+    override fun watchKeyboard(isNeeded: Boolean): Unit = main.post {
+        watchesKeyboard = isNeeded
+        refresh()
+    }
+
     private fun refresh() {
         val activity = activities.latest
-        if (overlay?.activity !== activity || overlay?.view !== view) removeOverlay()
+        // A picture-in-picture window gets no touches. Older systems need a binder call to report that mode.
+        val target = activity?.takeIf { view != null && !it.isInPictureInPictureMode }
+        if (overlay?.activity !== target || overlay?.view !== view) removeOverlay()
         val next = observe(activity)
         if (next != scene) onScene(next)
         scene = next
         val canOpen = overlay == null && scene.isFocused && !scene.isExcluded
-        if (canOpen && activity != null) view?.let { open(it, activity) }
+        if (canOpen && target != null) view?.let { open(it, target) }
         overlay?.update(options)
     }
 
@@ -117,7 +134,8 @@ internal class ViewHost(
                 .getOrDefault(true),
             isResumed = activities.isResumed,
             isFocused = activities.isResumed && activity.hasWindowFocus(),
-            isKeyboardOpen = edgesOf(activity.window.decorView).isKeyboardOpen,
+            isKeyboardOpen = watchesKeyboard && edgesOf(activity.window.decorView).isKeyboardOpen,
+            isKeyboardKnown = watchesKeyboard,
         )
     }
 
@@ -126,7 +144,7 @@ internal class ViewHost(
             Renderer(activity, main, ::restart) { from, message -> receive(view, from, message) }
         }
             .getOrElse { return abandon("no_webview", it.message ?: it.toString()) }
-        overlay = Overlay(activity, view, renderer)
+        overlay = Overlay(activity, view, renderer, main)
         overlay?.attach()
     }
 

@@ -23,6 +23,7 @@ internal class ViewQueue(
     private val kept = LinkedHashSet<Entry>()
     private var scene = Scene()
     private var filter: Engage.ViewFilter? = null
+    private var watchesKeyboard = false
     var current: Presentation? = null
         private set
 
@@ -50,6 +51,7 @@ internal class ViewQueue(
         timers.cancelAll()
         kept.clear()
         replaceCurrent(null)
+        watchKeyboard(false)
     }
 
     /** Applies all rules. Call it after every change. */
@@ -62,8 +64,15 @@ internal class ViewQueue(
         if (current?.let { mayStay(it.entry) } == false) replaceCurrent(null)
         timers.cancelAll()
         current?.advance(scene, timers)
-        openNext(findReady(now))
+        val ready = findReady(now)
+        watchKeyboard(current != null || ready.isNotEmpty())
+        if (scene.isKeyboardKnown) openNext(ready)
         current?.let { watchEnd(it.delivery, now) }
+    }
+
+    private fun watchKeyboard(isNeeded: Boolean) {
+        if (isNeeded != watchesKeyboard) display.watchKeyboard(isNeeded)
+        watchesKeyboard = isNeeded
     }
 
     private fun watchEnd(delivery: Delivery, now: Long) {

@@ -21,6 +21,8 @@ internal data class Scene(
     val isResumed: Boolean = false,
     val isFocused: Boolean = false,
     val isKeyboardOpen: Boolean = false,
+    /** False until the queue calls [Display.watchKeyboard]. */
+    val isKeyboardKnown: Boolean = true,
 )
 
 internal val Delivery.payload: JSONObject get() = offer.optJSONObject("payload") ?: JSONObject()
