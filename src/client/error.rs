@@ -77,6 +77,7 @@ impl ApiError {
     }
 
     /// Returns whether the request used TLS and the node does not, or the reverse.
+    #[cfg(feature = "server")]
     pub(crate) fn is_other_scheme(&self) -> bool {
         matches!(self, ApiError::NoAnswer { cause, .. } if other_scheme(cause).is_some())
     }

@@ -62,7 +62,7 @@ impl Table {
             return;
         }
         output::note(format_args!(
-            "every row counts as finished, whatever its other columns say; hint: the file must list only users who finished"
+            "warning: every row counts as finished, whatever its other columns say; hint: export only the users who finished"
         ));
         let row_count = self.all_rows().count();
         let found = self.columns_with_few_values(date_column);

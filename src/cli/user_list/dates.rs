@@ -106,7 +106,8 @@ fn read_column(table: &Table, column: &Column<'_>, format: DateFormat, now_ms: u
             }
             // Exports leave the cell empty for users who have not finished.
             Err(_) if cell.is_empty() => {
-                dates.rejected.push((user, format!("line {line}: no date; hint: to mark it too, run again with --date-column none")));
+                let hint = "this user may not have finished; to mark every row, run again with --date-column none";
+                dates.rejected.push((user, format!("line {line}: no date; hint: {hint}")));
             }
             Err(cause) => dates.rejected.push((user, format!("line {line}: {cell:?}: {cause}"))),
         }

@@ -39,7 +39,7 @@ async function openCopy(key: string, id: string): Promise<Work> {
     `This is a copy of “${name}”.`,
     settings.audience === "listed" && "The user list is not copied.",
     campaign.totals.imported &&
-      `The original has ${plural(campaign.totals.imported, "user")} marked as finished, and the marks are not copied. Save the copy as a draft, and mark these users there too.`,
+      `The original has ${plural(campaign.totals.imported, "user")} marked as finished, and the marks are not copied. Exclude users who saw the original, or save the copy as a draft and mark these users there too.`,
     (starts_at || ends_at) && "The start and end dates are not copied.",
     ["running", "scheduled"].includes(campaign.state) &&
       "The original keeps running. Pause or end it, or users will get both.",
