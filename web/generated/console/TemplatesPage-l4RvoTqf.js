@@ -1,1 +1,0 @@
-import{TemplateGallery as e}from"./TemplateGallery-02k7xlwt.js";import{Sr as t,ut as n}from"./index-CLGj9b9v.js";var r=t();function i(){return r.jsx(n,{title:`New campaign`,description:`Choose a template. You can change everything before you launch it.`,children:r.jsx(e,{})})}export{i as default};
