@@ -1,4 +1,4 @@
-//! Checks that links and paths in the docs resolve, and that the docs cover every module.
+//! Checks that links, paths and functions in the docs resolve, and that the docs cover every module.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -66,6 +66,26 @@ fn architecture_page_lists_every_module() {
         .filter(|module| module != "lib")
         .collect();
     nothing_in(&found, "describe the module in docs/internals/architecture.md");
+}
+
+#[test]
+fn functions_of_the_main_path_exist() {
+    let page = Source::of("docs/internals/architecture.md");
+    let (_, section) = page.text.split_once("## From a publish to its confirm").expect("the page has the main path");
+    let table = section.lines().skip_while(|line| !line.starts_with("| 1 |")).take_while(|line| line.starts_with('|'));
+    let rows: Vec<&str> = table.collect();
+    assert!(!rows.is_empty(), "the table of the main path was not found");
+
+    let mut found = Vec::new();
+    for row in rows {
+        let cells: Vec<&str> = row.split('|').map(|cell| cell.trim().trim_matches('`')).collect();
+        let (file, function) = (cells[2], cells[3]);
+        let code = Source::of(file).production_code();
+        if !code.contains(&format!("fn {function}(")) && !code.contains(&format!("fn {function}<")) {
+            found.push(format!("{file}: {function}"));
+        }
+    }
+    nothing_in(&found, "correct the table in docs/internals/architecture.md");
 }
 
 /// Returns the link anchors of the headings in a Markdown text.
