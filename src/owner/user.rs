@@ -25,8 +25,8 @@ use super::recent::UnseenNotices;
 use super::registry::{Registry, Shared};
 use super::work::StepOutput;
 use super::work::{AttachResponse, QueuedCommand, ReplyGuard, ReplyTo, ToUser};
-use crate::interfaces::ProposeError;
 use crate::interfaces::session::Item;
+use crate::interfaces::{Done, ProposeError};
 use crate::ledger::model::command::Departure;
 use crate::ledger::model::ids::{ConnectionId, DeviceId, UserId};
 use crate::ledger::model::time::LedgerTime;
@@ -39,7 +39,7 @@ const RETRY_MAX_MS: u64 = 5_000;
 /// After this many retries, a link that is up will have had free capacity.
 const REATTACH_TRIES_MAX: u32 = 12;
 
-/// The actor of one user.
+/// The actor of one user. It only passes commands and results on. The ledger has its own `User`, with the stored state.
 pub struct User {
     user: UserId,
     mailbox: Arc<Mailbox>,
@@ -56,7 +56,7 @@ pub struct User {
     /// Commands of this epoch that await a result. Invariant: at most `user_in_flight_max`.
     in_flight: usize,
     /// The number of results up to that of the last command that was not quiet.
-    urgent_results_left: usize,
+    non_quiet_results_left: usize,
     /// Number of scheduled retries.
     retries: usize,
     settled: RecentlySettled,
@@ -118,7 +118,7 @@ impl User {
             unsent_reattaches: Vec::new(),
             queue: VecDeque::new(),
             in_flight: 0,
-            urgent_results_left: 0,
+            non_quiet_results_left: 0,
             retries: 0,
             settled: RecentlySettled::default(),
             notices: UnseenNotices::default(),
@@ -132,6 +132,7 @@ impl User {
         self.queue.len() >= self.shared.limits.user_queue_max
     }
 
+    /// Proposes the queued commands in order, up to the limit on commands in flight.
     fn propose_queued(&mut self) {
         while self.in_flight < self.shared.limits.user_in_flight_max {
             if self.mailbox.take_rejected_call() {
@@ -144,35 +145,55 @@ impl User {
                 return;
             };
             self.in_flight += 1;
-            let is_alone = self.concerns_only_connection(&command, &reply_to);
-            // A command in flight could create a delivery.
-            let quiet = (is_alone && self.urgent_results_left == 0).then(|| self.shared.propose.preview_quiet(&command)).flatten();
-            let is_reattach = matches!(reply_to, ReplyTo::Attach { word: AttachResponse::Resumed, .. });
-            let early_welcome =
-                if let ReplyTo::Attach { attempt, word: AttachResponse::Welcome } = reply_to { Some(attempt) } else { None };
-            let guard = ReplyGuard::new(Arc::clone(&self.mailbox), self.epoch, reply_to);
-            let commit = Commit::begin(&command);
-            let done = move |result: Result<Applied, ProposeError>| {
-                if let (Some(commit), Ok(applied)) = (commit, &result) {
-                    commit.end(applied);
-                }
-                guard.done(result);
-            };
-            let Some((window, at)) = quiet else {
-                self.urgent_results_left = self.in_flight;
-                if is_alone && !is_reattach {
-                    self.shared.propose.propose_page_view(command, Box::new(done));
-                } else {
-                    self.shared.propose.propose(command, Box::new(done));
-                }
-                continue;
-            };
-            // Queue the command first, so that whatever the client does next is ordered after it.
-            self.shared.propose.propose_quiet(command, Box::new(done));
-            if let Some(attempt) = early_welcome {
-                self.send_item(attempt, Item::EarlyWelcome { window, at });
+            if self.concerns_only_connection(&command, &reply_to) {
+                self.propose_connection_change(command, reply_to);
+            } else {
+                self.propose(command, reply_to);
             }
         }
+    }
+
+    /// Proposes a command in the ordinary way, as for a publish or an ack.
+    fn propose(&mut self, command: Command, reply_to: ReplyTo) {
+        self.non_quiet_results_left = self.in_flight;
+        let done = self.result_callback(&command, reply_to);
+        self.shared.propose.propose(command, done);
+    }
+
+    /// Proposes a command of the user's only connection. Every page view causes several, so they may wait in the
+    /// shard's queue, and share a log entry with those of other users.
+    fn propose_connection_change(&mut self, command: Command, reply_to: ReplyTo) {
+        // A command in flight could create a delivery, which the preview would miss.
+        let quiet = if self.non_quiet_results_left == 0 { self.shared.propose.preview_quiet(&command) } else { None };
+        let is_reattach = matches!(reply_to, ReplyTo::Attach { word: AttachResponse::Resumed, .. });
+
+        if let Some((window, at)) = quiet {
+            let hello = if let ReplyTo::Attach { attempt, word: AttachResponse::Welcome } = reply_to { Some(attempt) } else { None };
+            // Queue the command first, so that whatever the client does next is ordered after it.
+            let done = self.result_callback(&command, reply_to);
+            self.shared.propose.propose_quiet(command, done);
+            if let Some(attempt) = hello {
+                self.send_item(attempt, Item::EarlyWelcome { window, at });
+            }
+        } else if is_reattach {
+            self.propose(command, reply_to);
+        } else {
+            self.non_quiet_results_left = self.in_flight;
+            let done = self.result_callback(&command, reply_to);
+            self.shared.propose.propose_page_view(command, done);
+        }
+    }
+
+    /// Returns the callback that sends a command's result to this actor, as [`ToUser::Decided`].
+    fn result_callback(&self, command: &Command, reply_to: ReplyTo) -> Done {
+        let guard = ReplyGuard::new(Arc::clone(&self.mailbox), self.epoch, reply_to);
+        let commit = Commit::begin(command);
+        Box::new(move |result: Result<Applied, ProposeError>| {
+            if let (Some(commit), Ok(applied)) = (commit, &result) {
+                commit.end(applied);
+            }
+            guard.done(result);
+        })
     }
 
     /// Whether a command is an attach, detach, visibility change or deferral, and the user has no other connection.

@@ -95,7 +95,7 @@ pub struct QueuedCommand {
 /// The result of a proposed command.
 #[derive(Debug)]
 pub struct CommandResult {
-    /// The actor's ownership epoch when the command was proposed.
+    /// The actor's ownership epoch when the command was proposed. It counts how often the node has lost the shard.
     pub reign: u32,
     /// The recipient of the result.
     pub asker: ReplyTo,

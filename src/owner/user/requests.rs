@@ -152,7 +152,7 @@ impl User {
         self.reject_queued_calls();
         self.queue = VecDeque::new();
         self.epoch += 1;
-        (self.in_flight, self.urgent_results_left, self.retries) = (0, 0, 0);
+        (self.in_flight, self.non_quiet_results_left, self.retries) = (0, 0, 0);
         self.unsent_reattaches = Vec::new();
     }
 

@@ -22,7 +22,7 @@ impl User {
             return handle_stale_result(reply_to, result);
         }
         self.in_flight -= 1;
-        self.urgent_results_left = self.urgent_results_left.saturating_sub(1);
+        self.non_quiet_results_left = self.non_quiet_results_left.saturating_sub(1);
         match result {
             Ok(applied) => self.handle_applied(reply_to, applied, context),
             Err(error) => self.handle_failure(reply_to, error, context),
