@@ -1,5 +1,8 @@
 //! Keeps the recorded properties of the event that fired a trigger, for the delivery's response.
 //!
+//! For example, the event `ticket_closed` has the property `agent`, and triggers a survey that records `$event.agent`.
+//! Ann answers a day later, when the event is long gone, so the ledger has to keep the agent's name until then.
+//!
 //! The values pass from the trigger to the delivery. After it has settled, they stay while it takes late answers, but
 //! not beyond the retention of responses. The response store gets them only with the user's first answer.
 //!
@@ -41,6 +44,7 @@ impl EventValues {
         self.window == window && self.campaign == *id
     }
 
+    /// Returns until when a response can still get the values. That is time 0 if none can.
     fn needed_until(&self, user: &User, campaigns: &Campaigns, version: Version) -> LedgerTime {
         if user.buffer.of(&self.campaign).any(|delivery| delivery.window == self.window) {
             return NEVER;
@@ -54,20 +58,22 @@ impl EventValues {
     }
 }
 
-pub(crate) fn all(user: &User) -> &[EventValues] {
+/// Returns the values of all the user's deliveries.
+pub(crate) fn entries_of(user: &User) -> &[EventValues] {
     user.targeting().map_or(&[], |targeting| &targeting.event_values)
 }
 
-pub(super) fn of<'a>(user: &'a User, id: &EngagementId, window: WindowId) -> Option<&'a Attributes> {
-    all(user).iter().find(|own| own.is_of(id, window)).map(|own| &own.values)
+/// Returns the values of one delivery.
+pub(super) fn find<'a>(user: &'a User, id: &EngagementId, window: WindowId) -> Option<&'a Attributes> {
+    entries_of(user).iter().find(|entry| entry.is_of(id, window)).map(|entry| &entry.values)
 }
 
 /// Replaces the values of the campaign's open delivery, unless the user has seen it with values.
-pub(super) fn assign(user: &mut User, id: &EngagementId, values: Option<Attributes>) {
-    let open = user.buffer.of(id).find(|delivery| !delivery.is_seen() || of(user, id, delivery.window).is_none());
+pub(super) fn assign_to_open_delivery(user: &mut User, id: &EngagementId, values: Option<Attributes>) {
+    let open = user.buffer.of(id).find(|delivery| !delivery.is_seen() || find(user, id, delivery.window).is_none());
     let Some(window) = open.map(|delivery| delivery.window) else { return };
     let Some(targeting) = user.targeting_mut() else { return };
-    targeting.event_values.retain(|own| !own.is_of(id, window));
+    targeting.event_values.retain(|entry| !entry.is_of(id, window));
     targeting.event_values.extend(values.map(|values| EventValues { campaign: id.clone(), window, values, expires_at: NEVER }));
 }
 
@@ -75,27 +81,29 @@ pub(super) fn assign(user: &mut User, id: &EngagementId, values: Option<Attribut
 /// replaces.
 pub(super) fn assign_to_request(user: &mut User, context: &Context<'_>, id: &EngagementId) {
     let Some(targeting) = user.targeting() else { return };
-    let progress = targeting.progress.iter().find(|own| context.campaigns.get(id).is_some_and(|campaign| own.is_of(campaign)));
+    let progress = context.campaigns.get(id).and_then(|campaign| targeting.progress.iter().find(|progress| progress.is_of(campaign)));
     let dismissed = requests::records_in_force(&user.settled, context, id).find(|record| record.state == State::Dismissed);
-    if let Some(values) = progress.and_then(|own| own.values.as_ref()).or_else(|| of(user, id, dismissed?.window)).cloned() {
-        assign(user, id, Some(values));
+    let trigger_values = progress.and_then(|progress| progress.values.as_ref());
+    let dismissed_values = dismissed.and_then(|record| find(user, id, record.window));
+    if let Some(values) = trigger_values.or(dismissed_values).cloned() {
+        assign_to_open_delivery(user, id, Some(values));
     }
 }
 
 /// Returns whether [`free_unneeded`] has work because of a change that did not involve the user.
 pub(crate) fn is_outdated(user: &User, campaigns: &Campaigns, version: Version) -> bool {
-    all(user).iter().any(|own| own.expires_at != own.needed_until(user, campaigns, version))
+    entries_of(user).iter().any(|entry| entry.expires_at != entry.needed_until(user, campaigns, version))
 }
 
 /// Frees the values that no response can get anymore, and schedules the expiry of the others.
 pub(crate) fn free_unneeded(user: &mut User, context: &Context<'_>) {
-    if all(user).is_empty() {
+    if entries_of(user).is_empty() {
         return;
     }
     let mut entries = std::mem::take(&mut user.ensure_targeting().event_values);
-    entries.retain_mut(|own| {
-        own.expires_at = own.needed_until(user, context.campaigns, context.settings.version);
-        own.expires_at > context.at
+    entries.retain_mut(|entry| {
+        entry.expires_at = entry.needed_until(user, context.campaigns, context.settings.version);
+        entry.expires_at > context.at
     });
     user.ensure_targeting().event_values = entries;
 }

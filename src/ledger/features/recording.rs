@@ -78,7 +78,7 @@ fn with_key_and_attributes(
 ) -> Option<Response> {
     let campaign = context.campaigns.get(id)?;
     let value = |name: &str| match name.strip_prefix(EVENT_PREFIX).filter(|_| context.settings.version >= Version::EVENT_VALUES) {
-        Some(property) => event_values::of(user, id, window)?.get(property),
+        Some(property) => event_values::find(user, id, window)?.get(property),
         None => user.targeting()?.attributes.get(name),
     };
     // No result lists a record without data, and nobody can delete it. `ResponseRecord::after` adds the values later.

@@ -259,7 +259,7 @@ pub(crate) fn mark_delivered(user: &mut User, campaign: Option<u64>) {
         progress.stage = Stage::Delivered { until };
         let id = progress.campaign.clone();
         let values = progress.values.take();
-        event_values::assign(user, &id, values);
+        event_values::assign_to_open_delivery(user, &id, values);
     }
 }
 

@@ -25,8 +25,12 @@ use crate::ledger::targeting::tags::Tags;
 use crate::ledger::targeting::trigger::Track;
 
 /// An input to the ledger. A command with a `user` field changes only that user.
+///
+/// The first five variants carry an ordinary delivery, so read those first. A variant's position is its number in the
+/// log, so new ones go at the end, even if they extend an earlier one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
+    // Delivery.
     /// Publishes an engagement to a user. Returns [`super::reply::Reply::Publish`].
     Publish { user: UserId, engagement: Arc<Engagement> },
     /// Attaches a device after its hello. Returns [`super::reply::Reply::Attach`].
@@ -37,6 +41,8 @@ pub enum Command {
     Visible { user: UserId, device: DeviceId, connection: ConnectionId, visibility: Visibility },
     /// Acks a step of a delivery, or dismisses it. Returns [`super::reply::Reply::Ack`].
     Ack { user: UserId, by: By, ack: Ack },
+
+    // Other changes to one user.
     /// A dismiss in the form that rule versions before 8 decode. Returns [`super::reply::Reply::Ack`].
     Dismiss { user: UserId, by: By, id: EngagementId, window: WindowId },
     /// Withdraws an engagement. Returns [`super::reply::Reply::Withdraw`].
@@ -45,6 +51,8 @@ pub enum Command {
     Forget { user: UserId },
     /// Appends the outcome of a fire-and-forget notice to the outcome feed. Returns [`super::reply::Reply::Done`].
     Notice { user: UserId, id: EngagementId, device: Option<DeviceId>, outcome: NoticeOutcome },
+
+    // Time, leadership and upgrades.
     /// Runs timed work for at most [`crate::ledger::apply::advance::ADVANCE_USERS_MAX`] users. Returns
     /// [`super::reply::Reply::Done`].
     Advance,
@@ -58,6 +66,8 @@ pub enum Command {
     RenewLeases,
     /// Raises the rule version to the one in `settings`. Returns [`super::reply::Reply::Done`].
     Upgrade { settings: Settings },
+
+    // Answers, readers, resets and notes.
     /// A `Dismiss` that includes the user's answers. Returns [`super::reply::Reply::Ack`].
     DismissWithData { user: UserId, by: By, key: Key, data: Payload },
     /// Stores a named reader's position in this shard's outcomes, or deletes the reader if `after` is `None`. Returns
@@ -67,6 +77,8 @@ pub enum Command {
     Reset { user: UserId, id: EngagementId },
     /// Writes or deletes a note if its revision is still `seen`. Returns [`super::reply::Reply::Note`].
     Note { name: NoteName, seen: u64, text: Option<Payload> },
+
+    // Campaigns.
     /// Changes a campaign on the shard that decides campaign changes. Returns [`super::reply::Reply::Campaign`].
     ChangeCampaign { id: EngagementId, change: Change },
     /// Copies a changed campaign to one of the other shards. Returns [`super::reply::Reply::Done`].
@@ -77,6 +89,8 @@ pub enum Command {
     DropCampaign { id: EngagementId, number: u64 },
     /// Adds a user to a campaign's list. Returns [`super::reply::Reply::List`].
     List { user: UserId, campaign: EngagementId },
+
+    // Sign-outs, merges, storage limits and deferrals.
     /// Rejects the user's tokens issued before `before`, in Unix seconds. Returns [`super::reply::Reply::Done`] or
     /// `Full`.
     SignOut { user: UserId, before: u64 },
@@ -87,6 +101,8 @@ pub enum Command {
     ResponseStore { is_full: bool },
     /// Defers a delivery that the device holds, or asks to resume it. Returns [`super::reply::Reply::Done`].
     Defer { user: UserId, device: DeviceId, connection: ConnectionId, defer: Defer },
+
+    // Targeting, and tools for the team.
     /// Changes the user's stored attributes. Returns [`super::reply::Reply::Attributes`].
     SetAttributes { user: UserId, patch: AttributePatch },
     /// Counts an event towards the triggers that it matches. Returns [`super::reply::Reply::Track`].
@@ -108,6 +124,8 @@ pub enum Command {
     SaveTeamSettings { settings: Arc<TeamSettings>, expected: Option<Vec<u64>> },
     /// Copies the team's settings to another shard. Returns [`super::reply::Reply::Done`].
     CopyTeamSettings(Arc<TeamSettings>),
+
+    // Requests, visitors and results.
     /// Opens a campaign on the device that asks for it. Returns [`super::reply::Reply::Request`].
     Request { user: UserId, device: DeviceId, id: EngagementId },
     /// Like `ResponseStore`, for visitors only. Returns [`super::reply::Reply::Done`].
@@ -119,6 +137,8 @@ pub enum Command {
     Import { user: UserId, campaign: EngagementId, change: ImportChange },
     /// A `Track` with the properties that campaigns record.
     TrackWithValues { user: UserId, track: Track, values: RecordedValues },
+
+    // The device that the user used last.
     /// An `Attach` of a client that reports use. `idle` is the time since the user last used the device.
     AttachWithUse { user: UserId, attach: Attach, idle: Millis },
     /// Reports that the user used a device, which had this visibility. Returns [`super::reply::Reply::Done`].

@@ -6,6 +6,8 @@
 //! - The extended form is a 0 marker, a field count, and that many fields. The count is the lowest one that some rule
 //!   version defined and that covers all non-default fields.
 //!
+//! In the names here and in their users, `released` means the original form, and not the latest release.
+//!
 //! The marker is unambiguous because the first field of the original form is a non-empty ID or a non-zero number. A new
 //! field must have a default and must come after all existing fields.
 

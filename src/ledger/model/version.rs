@@ -17,7 +17,7 @@ use super::reply::State;
 pub struct Version(pub u16);
 
 impl Version {
-    /// Rule version 1: the original rules and formats.
+    /// Rule version 1: the original rules and formats. Despite the name, it is only the first of the released versions.
     pub const RELEASED: Version = Version(1);
     /// Rule version 2: lifetimes that start at the publish, `forever`, answers in outcomes, readers, campaigns, merges.
     pub const SECOND: Version = Version(2);

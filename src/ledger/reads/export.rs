@@ -107,7 +107,7 @@ impl UserExtras {
             imports::all(&user.participations).filter_map(|(number, own)| Some((campaigns.by_number(number)?.id().clone(), own.at)));
         let triggers = user.targeting().into_iter().flat_map(|targeting| &targeting.progress);
         let of_triggers = triggers.filter_map(|own| Some((own.campaign.clone(), own.values.clone()?)));
-        let of_deliveries = event_values::all(user).iter().map(|own| (own.campaign.clone(), own.values.clone()));
+        let of_deliveries = event_values::entries_of(user).iter().map(|entry| (entry.campaign.clone(), entry.values.clone()));
         UserExtras { imports: imports.collect(), event_values: of_triggers.chain(of_deliveries).collect() }
     }
 }

@@ -31,7 +31,8 @@ use crate::ledger::targeting::condition::Comparison;
 use crate::ledger::targeting::recorded::RecordedProperties;
 use crate::ledger::targeting::trigger::Trigger;
 
-/// A read. Add new variants at the end.
+/// A read of one shard. Despite the name, it also covers the audit log, the picker, team settings and more. Add new
+/// variants at the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TargetingQuery {
     /// The triggers and goals that can still count an event. `known` is the digest of the caller's copy.

@@ -1,15 +1,23 @@
 //! Counts the stops of a tour with `record_stops`, whose acks carry `{"$stops": ["seen", "missing", "skipped"]}`.
 //!
-//! The counts are further entries in the questions of a [`GroupTally`], after those of any earlier survey under the same
-//! campaign. The first entry counts users, and each further entry counts one stop. An earlier release passes these
-//! entries on, but does not count them.
+//! A summary travels between nodes as a [`GroupTally`], whose released format has counts only for survey questions. So
+//! a tour's counts are further entries in its `questions`, after those of any earlier survey under the same campaign. An
+//! earlier release passes these entries on, but does not count them. The layout must not change:
+//!
+//! | Entry | `count` | `counts` |
+//! |---|---|---|
+//! | The whole tour | Users | Completed, dismissed |
+//! | Each stop, in order | Unused | Seen, missing, skipped, left, open |
+//!
+//! For example, Ann sees two stops and closes the tour. She counts as a user and as dismissed, as seen at both stops,
+//! and as left at the second.
 
 use serde_json::value::RawValue;
 
 use super::ResponseRecord;
 use super::json;
 use super::question_map::QuestionMap;
-use super::summary::{GroupTally, slot};
+use super::summary::{GroupTally, QuestionTally, slot};
 use crate::ledger::model::{Payload, State};
 
 /// The key of the stops in a response's data.
@@ -17,16 +25,36 @@ pub(crate) const STOPS_ANSWER: &str = "$stops";
 /// The most stops that a tour can have.
 pub(crate) const STOPS_MAX: usize = 20;
 
-/// The value of a stop whose card has appeared, as JSON.
-const SEEN: &str = "\"seen\"";
+/// The counts of the whole tour. Each number is an index in `counts`.
+#[derive(Clone, Copy)]
+enum TourCount {
+    Completed = 0,
+    Dismissed = 1,
+}
 
-/// The indexes of the counts in the first entry.
-const COMPLETED: usize = 0;
-const DISMISSED: usize = 1;
-/// The indexes of the counts in a stop's entry. The recorded values come first.
-const VALUES: [&str; 3] = [SEEN, "\"missing\"", "\"skipped\""];
-const LEFT: usize = 3;
-const OPEN: usize = 4;
+/// The counts of a stop. Each number is an index in `counts`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum StopCount {
+    Seen = 0,
+    Missing = 1,
+    Skipped = 2,
+    /// The delivery ended at this stop, without a completion.
+    Left = 3,
+    /// The delivery is still open, at this stop.
+    Open = 4,
+}
+
+impl StopCount {
+    /// Reads the value that a client has recorded for a stop.
+    fn from_recorded(value: &RawValue) -> Option<StopCount> {
+        match value.get() {
+            r#""seen""# => Some(StopCount::Seen),
+            r#""missing""# => Some(StopCount::Missing),
+            r#""skipped""# => Some(StopCount::Skipped),
+            _ => None,
+        }
+    }
+}
 
 /// Returns whether a delivery's data has recorded stops and nothing else.
 pub(crate) fn has_only_stops(data: &Payload) -> bool {
@@ -35,7 +63,8 @@ pub(crate) fn has_only_stops(data: &Payload) -> bool {
 
 /// Returns whether a delivery's data records the stop at `index` as seen.
 pub(crate) fn is_stop_seen(data: &Payload, index: usize) -> bool {
-    RecordedStops::parse(data).is_some_and(|stops| stops.0.get(index).is_some_and(|value| value.get() == SEEN))
+    let Some(stops) = RecordedStops::parse(data) else { return false };
+    stops.0.get(index).is_some_and(|value| StopCount::from_recorded(value) == Some(StopCount::Seen))
 }
 
 /// The counts of a tour's responses.
@@ -72,44 +101,67 @@ impl<'a> RecordedStops<'a> {
         serde_json::from_str(json::field(&fields, STOPS_ANSWER)?.get()).ok().map(RecordedStops)
     }
 
+    /// Adds one response to the group's counts.
     pub fn count(&self, record: &ResponseRecord, map: &QuestionMap, group: &mut GroupTally) {
-        let first = map.questions.len();
-        let mut add = |entry: usize, index: usize| *slot(&mut slot(&mut group.questions, first + entry).counts, index) += 1;
+        let tour_entry = map.questions.len();
+        let tour = slot(&mut group.questions, tour_entry);
+        tour.count += 1;
+        match record.state {
+            State::Completed => *slot(&mut tour.counts, TourCount::Completed as usize) += 1,
+            State::Dismissed => *slot(&mut tour.counts, TourCount::Dismissed as usize) += 1,
+            _ => {}
+        }
+
+        let mut add_to_stop = |stop: usize, count: StopCount| {
+            let entry = slot(&mut group.questions, tour_entry + 1 + stop);
+            *slot(&mut entry.counts, count as usize) += 1;
+        };
         for (stop, value) in self.0.iter().take(STOPS_MAX).enumerate() {
-            if let Some(index) = VALUES.iter().position(|known| *known == value.get()) {
-                add(1 + stop, index);
+            if let Some(count) = StopCount::from_recorded(value) {
+                add_to_stop(stop, count);
             }
         }
-        // Optional stops that are skipped before the first showing finish no step.
-        let current = (record.step as usize).max(self.0.len().saturating_sub(1)).min(STOPS_MAX - 1);
-        match record.state {
-            State::Completed => add(0, COMPLETED),
-            state => add(1 + current, if state.is_settled() { LEFT } else { OPEN }),
+        if record.state != State::Completed {
+            let count = if record.state.is_settled() { StopCount::Left } else { StopCount::Open };
+            add_to_stop(self.current_stop(record), count);
         }
-        if record.state == State::Dismissed {
-            add(0, DISMISSED);
-        }
-        slot(&mut group.questions, first).count += 1;
+    }
+
+    /// Returns the index of the stop that the user has reached.
+    fn current_stop(&self, record: &ResponseRecord) -> usize {
+        // Optional stops that are skipped before the first showing finish no step, so the step can be too low.
+        let last_recorded = self.0.len().saturating_sub(1);
+        (record.step as usize).max(last_recorded).min(STOPS_MAX - 1)
     }
 }
 
 impl TourCounts {
     /// `question_count` is the number of questions in the campaign's [`QuestionMap`].
     pub fn of(group: &GroupTally, question_count: usize, stop_count: usize) -> TourCounts {
-        let entries = group.questions.get(question_count..).unwrap_or_default();
-        let count = |entry: usize, index: usize| entries.get(entry).and_then(|entry| entry.counts.get(index)).copied().unwrap_or(0);
-        let stop = |entry: usize| StopCounts {
-            seen: count(entry, 0),
-            missing: count(entry, 1),
-            skipped: count(entry, 2),
-            left: count(entry, LEFT),
-            open: count(entry, OPEN),
-        };
+        let tour = group.questions.get(question_count);
+        let stops = (0..stop_count).map(|stop| StopCounts::of(group.questions.get(question_count + 1 + stop)));
         TourCounts {
-            users: entries.first().map_or(0, |users| users.count),
-            completed: count(0, COMPLETED),
-            dismissed: count(0, DISMISSED),
-            stops: (1..=stop_count).map(stop).collect(),
+            users: tour.map_or(0, |tour| tour.count),
+            completed: count_in(tour, TourCount::Completed as usize),
+            dismissed: count_in(tour, TourCount::Dismissed as usize),
+            stops: stops.collect(),
         }
     }
+}
+
+impl StopCounts {
+    fn of(entry: Option<&QuestionTally>) -> StopCounts {
+        StopCounts {
+            seen: count_in(entry, StopCount::Seen as usize),
+            missing: count_in(entry, StopCount::Missing as usize),
+            skipped: count_in(entry, StopCount::Skipped as usize),
+            left: count_in(entry, StopCount::Left as usize),
+            open: count_in(entry, StopCount::Open as usize),
+        }
+    }
+}
+
+/// Entries and counts are created on first use, so a missing one is 0.
+fn count_in(entry: Option<&QuestionTally>, index: usize) -> u64 {
+    entry.and_then(|entry| entry.counts.get(index)).copied().unwrap_or(0)
 }

@@ -27,7 +27,7 @@ use super::Spread;
 use crate::ledger::features::participation::Participations;
 use crate::ledger::model::{LedgerTime, State, Version, Window, WindowId};
 
-/// Everything that the ledger stores about one user.
+/// Everything that the ledger stores about one user. The `User` in `owner` is the actor that proposes their commands.
 ///
 /// The `serde(skip)` fields were added after rule version 1. Snapshots write them separately, see `UserExtension`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
