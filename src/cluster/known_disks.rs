@@ -54,7 +54,7 @@ pub struct DiskState {
 }
 
 impl DiskState {
-    /// Returns the state to report while the process takes part in no group.
+    /// Returns the state with a sync count of 0, which a process reports while it takes part in no Raft group.
     #[must_use]
     pub fn without_a_part(self) -> DiskState {
         DiskState { sync_count: 0, ..self }

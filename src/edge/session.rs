@@ -70,7 +70,7 @@ pub struct Session {
     /// The owner that the last attach was sent to.
     requested_owner: Option<Owner>,
     /// The last owner that accepted an attach.
-    vouched: Option<Owner>,
+    accepting_owner: Option<Owner>,
     /// Consecutive failed attaches.
     tries: u32,
     /// When the client sent its hello, or slightly later. This can be long before the hello arrived.
@@ -179,7 +179,7 @@ impl Session {
             attempt: 0,
             stage: if visitor.is_some() { Stage::AwaitingMerge } else { Stage::Detached { retry_at: now } },
             requested_owner: None,
-            vouched: None,
+            accepting_owner: None,
             tries: 0,
             opened_at: now.checked_sub(Duration::from_millis(waited.0)).unwrap_or(now),
             is_ownerless: true,
@@ -215,7 +215,7 @@ impl Session {
         self.hello.as_deref().filter(|hello| !hello.is_welcomed)
     }
 
-    /// Whether the session is waiting to attach.
+    /// Whether the session is detached from its owner, and waits to attach.
     #[must_use]
     pub fn is_adrift(&self) -> bool {
         matches!(self.stage, Stage::Detached { .. })

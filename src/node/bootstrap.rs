@@ -60,7 +60,7 @@ pub(super) struct Bootstrap {
     pub(super) own_name: String,
     /// The settings that must match on all nodes.
     pub(super) settings: Settings,
-    pub(super) guest: JoinerConfig,
+    pub(super) joiner: JoinerConfig,
     pub(super) progress: Watcher,
 }
 
@@ -115,14 +115,14 @@ impl Bootstrap {
     /// # Errors
     /// Returns [`NodeError::ClusterListen`] if the listener cannot be used.
     pub(super) async fn run(&self, listener: &TcpListener) -> Result<BootstrapOutcome, NodeError> {
-        let listen_error = |error| NodeError::ClusterListen { address: self.guest.listening.expect("the listen address is set"), error };
+        let listen_error = |error| NodeError::ClusterListen { address: self.joiner.listening.expect("the listen address is set"), error };
         let listener = listener.try_clone().and_then(|listener| listener.set_nonblocking(true).map(|()| listener)).map_err(listen_error)?;
         let listener = tokio::net::TcpListener::from_std(listener).map_err(listen_error)?;
         let me = Arc::new(Unformed {
-            secret: self.guest.secret.clone(),
-            tls: self.guest.tls.clone(),
+            secret: self.joiner.secret.clone(),
+            tls: self.joiner.tls.clone(),
             uuid: format!("{:032x}", rng().random::<u128>()),
-            name: self.guest.name.clone(),
+            name: self.joiner.name.clone(),
             says: ArcSwap::from_pointee(Bytes::new()),
             settings: encode_bootstrap_settings(&self.settings),
             not_now: encode_retry_later(),
@@ -136,6 +136,12 @@ impl Bootstrap {
         Ok(formed)
     }
 
+    /// Probes the other nodes in a loop. Each pass has four parts:
+    ///
+    /// 1. If a member of a cluster responds, this node joins it.
+    /// 2. This node updates what it advertises to the others: nothing, a marker, or the set of nodes that it sees.
+    /// 3. If all nodes advertise the same set, and this node is its first, it creates the cluster.
+    /// 4. Otherwise it reports why it waits, and pauses. The times of complete scans affect only this part.
     async fn until_formed(&self, me: &Unformed) -> BootstrapOutcome {
         let mut stable = StablePeriod { since: clock::monotonic(), nodes: Vec::new() };
         // When the current run of complete scans began, and when the last complete scan was.
@@ -145,6 +151,7 @@ impl Bootstrap {
             if !scan.members.is_empty() {
                 return BootstrapOutcome::Join(scan.members);
             }
+
             let now = clock::monotonic();
             let mut seen: Vec<&str> = scan.unformed.iter().map(|node| node.uuid.as_str()).collect();
             seen.extend(scan.is_bootstrap_node.then_some(me.uuid.as_str()));
@@ -154,12 +161,13 @@ impl Bootstrap {
                 // Retract the previously advertised set so that no node acts on it.
                 me.says.store(Arc::default());
             }
+            // A member of an existing cluster has made contact since the last pass.
             if me.is_looked_for.swap(false, Ordering::AcqRel) {
                 stable.since = now;
                 me.says.store(Arc::new(Bytes::from_static(CONTACTED_MARKER)));
             }
             let advertised = Bytes::from(format!("{}\n{}", self.expect, seen.join("\n")));
-            let do_agree = scan.unformed.iter().all(|node| node.advertised == advertised) && self.difference(&scan).is_none();
+            let all_agree = scan.unformed.iter().all(|node| node.advertised == advertised) && self.difference(&scan).is_none();
             let is_first = seen.first() == Some(&me.uuid.as_str());
             let stable_remaining = stable.remaining(now);
             // Advertise only after the stable period. Until then, a member of an existing cluster may still make
@@ -168,14 +176,16 @@ impl Bootstrap {
                 me.says.store(Arc::new(advertised));
             }
             let seen_count = seen.len();
-            if is_complete && do_agree && is_first && stable_remaining.is_zero() {
+            if is_complete && all_agree && is_first && stable_remaining.is_zero() {
                 info!(founders = seen_count, "all bootstrap nodes are up and none belongs to a cluster; creating the cluster");
                 return BootstrapOutcome::Create;
             }
+
             complete_since = complete_since.or(Some(now)).filter(|_| is_complete);
             last_complete_at = if is_complete { Some(now) } else { last_complete_at };
-            let is_within = |since: Option<Instant>| since.is_some_and(|since| now.saturating_duration_since(since) < AGREEMENT_TIMEOUT);
-            let is_disagreeing = complete_since.is_some() && !is_within(complete_since);
+            let is_within_agreement_timeout =
+                |since: Option<Instant>| since.is_some_and(|since| now.saturating_duration_since(since) < AGREEMENT_TIMEOUT);
+            let is_disagreeing = complete_since.is_some() && !is_within_agreement_timeout(complete_since);
             let why = if **me.says.load() == CONTACTED_MARKER {
                 Some(EXISTING_CLUSTER_REASON.to_owned())
             } else {
@@ -183,7 +193,7 @@ impl Bootstrap {
             };
             let why = why.unwrap_or_else(|| if is_disagreeing { DISAGREEMENT_REASON } else { ALL_UP }.to_owned());
             (self.progress)(Progress::Waiting { why });
-            let pause = if is_within(last_complete_at) && !is_disagreeing { FAST_POLL_INTERVAL } else { POLL_INTERVAL };
+            let pause = if is_within_agreement_timeout(last_complete_at) && !is_disagreeing { FAST_POLL_INTERVAL } else { POLL_INTERVAL };
             tokio::time::sleep(if stable_remaining.is_zero() { pause } else { stable_remaining.min(POLL_INTERVAL) }).await;
         }
     }
@@ -220,7 +230,7 @@ impl Bootstrap {
         // that they resolve to is a bootstrap node.
         let bootstrap_count = if self.has_a_name_for_each() { self.expect } else { self.names.len() };
         let mut scan = DiscoveryScan::default();
-        for (index, found) in join_all(self.names.iter().map(|name| probe_address(name, &self.guest))).await.into_iter().enumerate() {
+        for (index, found) in join_all(self.names.iter().map(|name| probe_address(name, &self.joiner))).await.into_iter().enumerate() {
             let (name, is_bootstrap_node) = (&self.names[index], index < bootstrap_count);
             let probes = match found {
                 Ok(probes) => probes,
@@ -288,7 +298,7 @@ impl Bootstrap {
     /// Whether an unresponsive name refers to this node. A machine may be unable to reach itself by its public name;
     /// Debian, for example, resolves it to 127.0.1.1.
     fn is_own(&self, name: &str, probes: &[ProbedAddress]) -> bool {
-        let listening = self.guest.listening.expect("the listen address is set");
+        let listening = self.joiner.listening.expect("the listen address is set");
         let is_own_loopback = |probe: &ProbedAddress| probe.address.ip().is_loopback() && probe.address.port() == listening.port();
         let is_named = name == self.own_name && self.expect > 1;
         // With `--expect 1`, no peer can contradict this node, so a name that may come from a copied configuration is
@@ -329,13 +339,13 @@ mod tests {
     }
 
     fn forming(expect: usize, names: &[&str], listening: &str) -> Bootstrap {
-        let guest = JoinerConfig {
+        let joiner = JoinerConfig {
             listening: Some(listening.parse().unwrap()),
             ..JoinerConfig::new(LinkSecret::new("s"), String::new(), "n1".to_owned())
         };
         let settings = Settings { shards: 1, replication: 3, lease_ms: 1, ledger: BTreeMap::new() };
         let names = names.iter().map(|name| (*name).to_owned()).collect();
-        Bootstrap { expect, names, own_name: "n1:7401".to_owned(), settings, guest, progress: Arc::new(|_| ()) }
+        Bootstrap { expect, names, own_name: "n1:7401".to_owned(), settings, joiner, progress: Arc::new(|_| ()) }
     }
 
     /// Builds the probe result for one address.

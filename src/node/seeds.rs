@@ -43,26 +43,26 @@ pub(super) struct Seeds {
     own_name: String,
     /// The cluster ID, by address, of foreign members that have already been logged.
     foreign_members: BTreeMap<String, String>,
-    guest: JoinerConfig,
+    joiner: JoinerConfig,
 }
 
 impl Seeds {
     /// `listening` is the bound address of this node's cluster port.
     pub(super) fn new(addresses: Vec<String>, config: &Config, keys: LinkKeys, listening: SocketAddr) -> Seeds {
-        let mut guest = JoinerConfig::new(keys.secret, "unnamed".to_owned(), config.node.name.clone());
-        (guest.tls, guest.listening) = (keys.tls, Some(listening));
+        let mut joiner = JoinerConfig::new(keys.secret, "unnamed".to_owned(), config.node.name.clone());
+        (joiner.tls, joiner.listening) = (keys.tls, Some(listening));
         let own_name = config.cluster_address(listening.port());
-        Seeds { addresses, members: Vec::new(), own_name, foreign_members: BTreeMap::new(), guest }
+        Seeds { addresses, members: Vec::new(), own_name, foreign_members: BTreeMap::new(), joiner }
     }
 
     /// Prepares a bootstrap with at least `expect` nodes and the given settings.
     pub(super) fn bootstrap(&self, expect: usize, settings: Settings, progress: Watcher) -> Bootstrap {
         let (names, own_name) = (self.addresses.clone(), self.own_name.clone());
-        Bootstrap { expect, names, own_name, settings, guest: self.probe_config(), progress }
+        Bootstrap { expect, names, own_name, settings, joiner: self.probe_config(), progress }
     }
 
     fn probe_config(&self) -> JoinerConfig {
-        JoinerConfig { handshake_timeout_ms: HANDSHAKE_TIMEOUT_MS, answer_timeout_ms: HANDSHAKE_TIMEOUT_MS, ..self.guest.clone() }
+        JoinerConfig { handshake_timeout_ms: HANDSHAKE_TIMEOUT_MS, answer_timeout_ms: HANDSHAKE_TIMEOUT_MS, ..self.joiner.clone() }
     }
 
     /// Returns the addresses for display.
@@ -72,15 +72,15 @@ impl Seeds {
 
     /// Returns the members that currently respond at the seeds, excluding this node.
     pub(super) async fn hosts(&self) -> Vec<NodeInfo> {
-        let guest = self.probe_config();
-        join_all(self.addresses.iter().map(|address| members_at(address, &guest))).await.into_iter().flatten().collect()
+        let joiner = self.probe_config();
+        join_all(self.addresses.iter().map(|address| members_at(address, &joiner))).await.into_iter().flatten().collect()
     }
 
     /// Returns the responding members and the nodes that are still starting. Allows more time for a node that has bound
     /// its port but does not respond yet.
     pub(super) async fn probe(&self) -> (Vec<NodeInfo>, Vec<NodeInfo>) {
-        let guest = JoinerConfig { answer_timeout_ms: HANDSHAKE_TIMEOUT_MS, ..self.guest.clone() };
-        let probes = join_all(self.addresses.iter().map(|address| probe_address(address, &guest))).await;
+        let joiner = JoinerConfig { answer_timeout_ms: HANDSHAKE_TIMEOUT_MS, ..self.joiner.clone() };
+        let probes = join_all(self.addresses.iter().map(|address| probe_address(address, &joiner))).await;
         let (mut members, mut starting) = (Vec::new(), Vec::new());
         for probe in probes.into_iter().flatten().flatten() {
             match probe.seen {
@@ -98,14 +98,14 @@ impl Seeds {
     /// Returns [`NodeError::ClusterListen`] if the listener cannot be used.
     pub(super) fn respond_as(&self, identity: &Identity, listener: &TcpListener, runtime: &Handle) -> Result<StartupListener, NodeError> {
         let starting = Starting {
-            secret: self.guest.secret.clone(),
-            tls: self.guest.tls.clone(),
+            secret: self.joiner.secret.clone(),
+            tls: self.joiner.tls.clone(),
             cluster_id: identity.cluster_id.clone(),
             node: identity.node_id,
             uuid: identity.node_uuid.clone(),
-            name: self.guest.name.clone(),
+            name: self.joiner.name.clone(),
         };
-        let listen_error = |error| NodeError::ClusterListen { address: self.guest.listening.expect("the listen address is set"), error };
+        let listen_error = |error| NodeError::ClusterListen { address: self.joiner.listening.expect("the listen address is set"), error };
         starting.answer(listener, runtime).map_err(listen_error)
     }
 
@@ -193,10 +193,10 @@ impl JoinTransport for Seeds {
     /// Returns the first response. Seeds are tried sequentially, so that after a peer rejects one secret, the next
     /// attempt uses another. If no seed responds, a permanent error takes precedence over transient ones.
     async fn ask(&self, node_uuid: &str, body: Bytes) -> Result<Bytes, JoinerError> {
-        let guest = JoinerConfig { node_uuid: node_uuid.to_owned(), ..self.guest.clone() };
+        let joiner = JoinerConfig { node_uuid: node_uuid.to_owned(), ..self.joiner.clone() };
         let (mut failed, mut not_now) = (None, None);
         for address in self.members.iter().chain(&self.addresses) {
-            match send_join_request(address, &guest, body.clone()).await {
+            match send_join_request(address, &joiner, body.clone()).await {
                 // This member may be cut off from the others, so try the next one.
                 Ok(response) if matches!(decode_join_response(&response), Err(JoinError::NotNow)) => not_now = Some(response),
                 Ok(response) => return Ok(response),

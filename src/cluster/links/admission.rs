@@ -1,5 +1,10 @@
 //! Decides which process may use a node's identity, so that a copied or rolled-back disk never joins a quorum.
 //!
+//! Raft assumes that a member remembers its votes and entries. A process that starts from a snapshot of a disk has the
+//! member's identity, but has forgotten some of them. So each disk counts its syncs, and members record each other's
+//! counts. For example, a peer has seen n2 at sync 900. If a new run of n2 begins at sync 700, the peer rejects it, and
+//! that run stops. A *run* is one process, from its start to its exit.
+//!
 //! [`Admission`] is a pure state machine: it reads no clock, logs nothing and does no I/O. The real links and the
 //! simulation both run it. A handshake has these steps:
 //!
@@ -119,6 +124,7 @@ impl Admission {
 
     /// Returns the state that this process reports in a handshake.
     pub fn disk_state(&mut self, disks: &KnownDisks) -> DiskState {
+        // Until it is accepted, this process takes part in no Raft group, and reports a sync count of 0.
         if self.is_accepted() { disks.own() } else { disks.own().without_a_part() }
     }
 
@@ -131,6 +137,7 @@ impl Admission {
     /// # Errors
     /// [`Denial::CallBack`], [`Denial::Stopping`].
     pub fn check_caller(&mut self, disks: &KnownDisks, caller: &Candidate) -> Result<(), Denial> {
+        // The caller's disk counts syncs, but it reports none. See `disk_state`.
         let is_caller_unaccepted = caller.disk.began_at > 0 && caller.disk.sync_count == 0;
         let has_precedence = self.link_count > 0 || is_caller_unaccepted;
         if has_precedence && caller.contradicts(disks) && !disks.has_missed_join_of(caller.node) {
@@ -159,7 +166,8 @@ impl Admission {
         if version < self.least_version {
             return Err(Denial::OldVersion);
         }
-        // A member that has just restarted does not know the original yet (simulation seed 829589480793).
+        // Some members report another process with this identity, so this one may be a copy. A member that has just
+        // restarted has no link to the original yet, and would accept the copy in its place.
         if !self.is_accepted && self.conflict(now_ms).is_some_and(|conflict| !conflict.by.contains(&member.disk.run)) {
             return Err(Denial::Deferred);
         }

@@ -24,7 +24,7 @@ impl Session {
     /// Moves the session to the user that its current one was merged into.
     pub(super) fn follow_merge(&mut self, target: UserId, now: Instant, output: &mut Output) {
         // The earlier ID's ledger no longer has the connection.
-        (self.requested_owner, self.vouched) = (None, None);
+        (self.requested_owner, self.accepting_owner) = (None, None);
         if self.merged_ids.len() >= CHAIN_LENGTH_MAX {
             self.stage = Stage::Ended;
             return output.end(Ending::unavailable());

@@ -90,7 +90,9 @@ impl Session {
     #[must_use]
     pub fn may_queue_to_reattach(&self, owner: Owner) -> bool {
         let is_idle = self.hello.is_none() && self.pending.oldest().is_none() && !self.held.is_holding();
-        is_idle && self.vouched != Some(owner) && !matches!(self.stage, Stage::Attaching { owner: requested, .. } if requested == owner)
+        is_idle
+            && self.accepting_owner != Some(owner)
+            && !matches!(self.stage, Stage::Attaching { owner: requested, .. } if requested == owner)
     }
 
     /// Whether an attach awaits its response.
@@ -108,7 +110,7 @@ impl Session {
     /// Returns the last owner that accepted an attach.
     #[must_use]
     pub fn vouched(&self) -> Option<Owner> {
-        self.vouched
+        self.accepting_owner
     }
 
     /// Detaches from the owner. The session attaches to the next owner immediately.

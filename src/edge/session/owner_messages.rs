@@ -115,7 +115,7 @@ impl Session {
     fn mark_attached(&mut self) {
         if let Stage::Attaching { owner, .. } = self.stage {
             self.stage = Stage::Attached(owner);
-            self.vouched = Some(owner);
+            self.accepting_owner = Some(owner);
         }
         self.is_ownerless = false;
         self.lease_deadline = None;
