@@ -12,7 +12,7 @@ class EngageClient(url: String, user: String, context: JSONObject, store: Store,
         app.error(if (code == "storage" && app !is ExtendedApp) "internal" else code, message)
     }
     private val views = Views()
-    private val session = Session(url, user, context, store, worker, views)
+    private val session = Session(url.trimEnd('/'), user, context, store, worker, views)
 
     /** The URL schemes that links may have, in addition to the standard ones (C16). */
     val linkSchemes: JSONArray get() = session.linkSchemes
