@@ -1,31 +1,43 @@
 package engage
 
-import okhttp3.Call
-import okhttp3.Callback
-import okhttp3.MediaType
 import okhttp3.OkHttpClient
 import okhttp3.Request
-import okhttp3.RequestBody
 import okhttp3.Response
 import okhttp3.WebSocket
 import okhttp3.WebSocketListener
-import okio.BufferedSink
 import org.json.JSONObject
-import java.io.IOException
-import java.util.Base64
 import kotlin.random.Random
 
-private const val RESPONSE_MAX_BYTES = 1L shl 20
+private const val WELCOME_WAIT_MS = 10_000L
+private const val RESPONSE_WAIT_MS = 4_000L
 private const val PONG_WAIT_MS = 5_000L
+
+/** A connection that lasts this long resets the delay between attempts. */
+private const val STABLE_AFTER_MS = 5_000L
+private const val FIRST_RETRY_MAX_MS = 250L
+private const val RETRY_MAX_MS = 30_000L
+
+/** After this many doublings, the delay has reached [RETRY_MAX_MS]. */
+private const val DOUBLINGS_MAX = 7
+private const val ATTEMPTS_BEFORE_REPORT = 5
+
+/** For this long after a hello has timed out, it may still reach the server and replace the current one (C31). */
+private const val LATE_HELLO_MS = 60_000L
+private const val CLOSE_UNAUTHORIZED = 4401
+
+/** A bad request, a forbidden user and a replaced device, which no retry would fix (C30). */
+private val FINAL_CLOSE_CODES = setOf(4400, 4403, 4409)
 private val TOKEN_ERRORS = setOf("unauthorized", "token_expired")
 
 private val JSONObject.rejectsToken: Boolean get() = !has("ref") && optString("code") in TOKEN_ERRORS
 
-/** Returns null for an invalid token, which the server rejects. */
-private fun subjectOf(token: String): String? =
-    runCatching { JSONObject(String(Base64.getUrlDecoder().decode(token.split('.')[1]))).getString("sub") }.getOrNull()
-
-/** Keeps a session's WebSocket open: gets tokens, detects a dead socket, and reconnects. */
+/**
+ * Keeps a session's WebSocket open: detects a dead socket, and reconnects with a growing delay.
+ *
+ * An attempt gets a token if it needs one, opens the socket, sends `hello` and waits for `welcome`. The state is `OPEN`
+ * from `caught_up`. For example, when a token expires, the server closes with 4401, [closed] discards the token, and
+ * [retryLater] starts an attempt that asks the app for a new one.
+ */
 internal class Connection(
     private val url: String,
     private val http: OkHttpClient,
@@ -38,30 +50,31 @@ internal class Connection(
         private set
     val isWelcomed: Boolean get() = heartbeatMs > 0
 
-    private val isExtended = session.listener.isExtended
-    private val tokens = Tokens(worker, session.listener::token)
-    private var token: String? = null
-    private var firstSubject: String? = null
-    private var needsNewToken = true
+    private val profile = session.listener.profile
+    private val credentials = SessionCredentials(worker, profile, session.listener::token)
     private var socket: WebSocket? = null
 
     /** Changes with each disconnect, so that late results are ignored. */
     private var attempt = 0
+
+    /** The message that explains why the server is about to close the socket. */
     private var bye: JSONObject? = null
     private var heartbeatMs = 0L
-    private var failures = 0
-    private var failedAttempts = 0
-    private var failedTokens = 0
-    private var rejectedTokens = 0
-    private var timedOutAt = 0L
+
+    /** Each retry doubles the longest delay before the next one. */
+    private var retriesSinceStable = 0
+
+    /** Attempts that the network has failed. A series of them is reported once. */
+    private var failuresSinceWelcome = 0
+    private var helloTimedOutAt = 0L
 
     fun reconnect() {
         if (state == State.CLOSED) return
-        failures = 0
-        if (isExtended) {
+        retriesSinceStable = 0
+        if (profile.startsOverInForeground) {
             // A new token has the user's current tags, and a new network has its own outage to report.
-            needsNewToken = true
-            failedAttempts = 0
+            credentials.needsRenewal = true
+            failuresSinceWelcome = 0
         }
         connect()
     }
@@ -89,7 +102,7 @@ internal class Connection(
     fun send(message: JSONObject) {
         if (!isWelcomed) return
         socket?.send(encodeJson(message))
-        if ("overdue" !in timers) timers.set("overdue", 4_000) { if (session.awaitsResponse) probe() } // C22
+        if ("overdue" !in timers) timers.set("overdue", RESPONSE_WAIT_MS) { if (session.awaitsResponse) probe() } // C22
     }
 
     /** Asks for a pong with `ref` after a sleep. A connection that is not open yet starts again instead (S3). */
@@ -105,73 +118,54 @@ internal class Connection(
 
     /** Sends messages without a socket (C25). They stay stored, so a failure only delays them. */
     fun post(fields: JSONObject, mayRetry: Boolean = true, onResponse: (JSONObject) -> Unit) {
+        val token = credentials.token
         if (token == null) {
-            if (isExtended && state != State.CLOSED) fetchToken(onFailure = {}) { post(fields, mayRetry, onResponse) }
+            if (profile.getsTokenToPost && state != State.CLOSED) {
+                renewToken(onRenewed = { post(fields, mayRetry, onResponse) }, onFailure = {})
+            }
             return
         }
-        val text = encodeJson(fields.put("token", token))
         fun apply(response: JSONObject) {
-            if (!response.rejectsToken || socket != null) return onResponse(response)
-            dropToken()
-            if (mayRetry) post(fields, mayRetry = false, onResponse)
-        }
-
-        // These calls compile with both OkHttp 3 and 4.
-        val body = object : RequestBody() {
-            override fun contentType(): MediaType? = null
-
-            override fun writeTo(sink: BufferedSink) {
-                sink.writeUtf8(text)
+            // While there is a socket, its own rejection renews the token.
+            if (response.rejectsToken && socket == null) {
+                credentials.discard()
+                if (mayRetry) post(fields, mayRetry = false, onResponse)
+            } else {
+                onResponse(response)
             }
         }
-        val callback = object : Callback {
-            override fun onResponse(call: Call, response: Response) {
-                // A captive portal can return anything.
-                runCatching { response.use { parseMessages(it.peekBody(RESPONSE_MAX_BYTES).string()) } }
-                    .onSuccess { worker.submit { if (state != State.CLOSED) it.forEach(::apply) } }
-            }
-
-            override fun onFailure(call: Call, e: IOException) {}
+        http.postMessages("$url/v1/messages", fields.put("token", token)) { responses ->
+            worker.submit { if (state != State.CLOSED) responses.forEach(::apply) }
         }
-        http.newCall(Request.Builder().url("$url/v1/messages").post(body).build()).enqueue(callback)
     }
 
     private fun connect() {
         disconnect(State.OFFLINE)
-        if (!needsNewToken) return open()
-        // The previous token may still be valid while the app's own server is down (C28).
-        fetchToken(onFailure = { if (token == null) retryLater() else open() }, ::open)
+        if (credentials.needsRenewal) renewToken(onRenewed = ::open, onFailure = ::openWithPreviousToken) else open()
     }
 
-    private fun fetchToken(onFailure: () -> Unit, onToken: () -> Unit) {
+    /** The previous token may still be valid while the app's own server is down (C28). */
+    private fun openWithPreviousToken() {
+        if (credentials.token == null) retryLater() else open()
+    }
+
+    private fun renewToken(onRenewed: () -> Unit, onFailure: () -> Unit) {
         val startedAttempt = attempt
-        fun apply(result: Result<String?>) {
-            if (attempt != startedAttempt) return
-            val next = result.getOrElse {
-                if (++failedTokens == 1 || !isExtended) worker.report("no_token", it.toString())
-                return onFailure()
-            } ?: return stop("unauthorized")
-            val subject = if (isExtended) subjectOf(next) else null
-            firstSubject = firstSubject ?: subject
-            if (subject != null && subject != firstSubject) return stop("other_user") // C3
-            token = next
-            needsNewToken = false
-            failedTokens = 0
-            onToken()
+        credentials.renew(isWanted = { attempt == startedAttempt }) { renewal ->
+            when (renewal) {
+                Renewal.RENEWED -> onRenewed()
+                Renewal.FAILED -> onFailure()
+                Renewal.SIGNED_OUT -> stop("unauthorized")
+                Renewal.OTHER_USER -> stop("other_user")
+            }
         }
-        if (isExtended) tokens.fetch(::apply) else apply(runCatching(session.listener::token))
-    }
-
-    private fun dropToken() {
-        token = null
-        needsNewToken = true
     }
 
     private fun open() { // C6
         val request = Request.Builder().url("$url/v1/connect").header("Sec-WebSocket-Protocol", "engage.v1.json")
         socket = http.newWebSocket(request.build(), SocketListener())
-        timers.set("welcome", 10_000) {
-            timedOutAt = System.currentTimeMillis()
+        timers.set("welcome", WELCOME_WAIT_MS) {
+            helloTimedOutAt = System.currentTimeMillis()
             failed("no response")
         }
     }
@@ -185,7 +179,7 @@ internal class Connection(
         }
 
         override fun onOpen(webSocket: WebSocket, response: Response): Unit =
-            ifCurrent(webSocket) { webSocket.send(encodeJson(session.hello().put("token", token))) }
+            ifCurrent(webSocket) { webSocket.send(encodeJson(session.hello().put("token", credentials.token))) }
 
         override fun onMessage(webSocket: WebSocket, text: String): Unit = ifCurrent(webSocket) { receive(text) }
 
@@ -199,25 +193,30 @@ internal class Connection(
     private fun receive(text: String) {
         for (message in parseMessages(text)) { // C7
             val type = message.getString("type")
-            if (type == "error" && isExtended && !isWelcomed) bye = message
+            val isRejectedHello = type == "error" && !isWelcomed
+            if (isRejectedHello && profile.readsCloseCauseFromErrors) bye = message
             when {
                 type == "welcome" -> welcome(message)
                 type == "caught_up" -> setState(State.OPEN)
-                type == "bye" || (isExtended && message.rejectsToken) -> bye = message
+                type == "bye" -> bye = message
+                message.rejectsToken && profile.readsCloseCauseFromErrors -> bye = message
                 else -> session.receive(message)
             }
         }
         timers.cancel("pong")
-        if (isWelcomed) timers.set("silence", if (session.awaitsResponse) 4_000 else 2 * heartbeatMs, ::probe) // C22
+        if (isWelcomed) { // C22
+            val silenceMaxMs = if (session.awaitsResponse) RESPONSE_WAIT_MS else 2 * heartbeatMs
+            timers.set("silence", silenceMaxMs, ::probe)
+        }
         session.finishFrame()
     }
 
     private fun welcome(message: JSONObject) {
         timers.cancel("welcome")
-        failedAttempts = 0
-        rejectedTokens = 0
+        failuresSinceWelcome = 0
+        credentials.accepted()
         heartbeatMs = message.getLong("heartbeat_ms")
-        timers.set("stable", 5_000) { failures = 0 }
+        timers.set("stable", STABLE_AFTER_MS) { retriesSinceStable = 0 }
         session.receive(message)
     }
 
@@ -229,26 +228,32 @@ internal class Connection(
     private fun closed(closeCode: Int) {
         val code = bye?.optString("code") ?: "close code $closeCode"
         val reason = bye?.let { it.optString("reason", it.optString("message")) }.orEmpty()
-        val hasLeft = isExtended && ("forgotten" in reason || "signed out" in reason)
-        if (hasLeft) session.clearUser()
-        if (closeCode == 4401 || hasLeft) { // C29
-            dropToken()
-            // The first rejection is usually an expiry, which the next token fixes.
-            if (++rejectedTokens == 2 && isExtended) worker.report(code, reason)
-        }
+        val hasUserLeft = profile.reconnectsAfterUserLeft && ("forgotten" in reason || "signed out" in reason)
+        if (hasUserLeft) session.clearUser()
+        if (closeCode == CLOSE_UNAUTHORIZED || hasUserLeft) credentials.rejected(code, reason)
         if (code == "merged") session.post()
-        val isOwnHello = code == "replaced" && System.currentTimeMillis() - timedOutAt < 60_000 // C31
-        if (isOwnHello) timedOutAt = 0
-        if (closeCode in setOf(4400, 4403, 4409) && !isOwnHello && !hasLeft) stop(code) else retryLater() // C30
+        val isReplacedByOwnHello = code == "replaced" && System.currentTimeMillis() - helloTimedOutAt < LATE_HELLO_MS
+        if (isReplacedByOwnHello) helloTimedOutAt = 0
+        when {
+            isReplacedByOwnHello || hasUserLeft -> retryLater()
+            closeCode in FINAL_CLOSE_CODES -> stop(code)
+            else -> retryLater()
+        }
     }
 
     private fun failed(cause: String) { // C44
-        if (!isWelcomed && ++failedAttempts == 5) worker.report("cannot_connect", "cannot connect to $url: $cause")
+        if (!isWelcomed) {
+            failuresSinceWelcome++
+            if (failuresSinceWelcome == ATTEMPTS_BEFORE_REPORT) {
+                worker.report("cannot_connect", "cannot connect to $url: $cause")
+            }
+        }
         retryLater()
     }
 
     private fun retryLater() { // C27
-        val limitMs = minOf(30_000L, 250L shl minOf(failures++, 7))
+        val limitMs = minOf(RETRY_MAX_MS, FIRST_RETRY_MAX_MS shl minOf(retriesSinceStable, DOUBLINGS_MAX))
+        retriesSinceStable++
         val delayMs = maxOf(Random.nextLong(limitMs), bye?.optLong("after_ms") ?: 0)
         disconnect(State.OFFLINE)
         timers.set("retry", delayMs, ::connect)

@@ -104,7 +104,7 @@ internal class Deliveries(
     }
 
     fun withdraw(message: JSONObject) { // C15, C45
-        val started = held[message.key]?.takeIf { it.isStarted && listener.isExtended }
+        val started = held[message.key]?.takeIf { it.isStarted && listener.profile.finishesStartedViews }
         if (started != null && message.optBoolean("may_finish")) {
             started.isWithdrawn = true
             return deferrals.remove(message.key)

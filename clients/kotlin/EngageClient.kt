@@ -7,9 +7,9 @@ import java.util.concurrent.Future
 
 /** One user's client, for an app that draws its own views. Close it and create another when the user changes (C3). */
 class EngageClient(url: String, user: String, context: JSONObject, store: Store, private val app: App) {
+    private val profile = if (app is ExtendedApp) Profile.EXTENDED else Profile.BASIC
     private val worker = Worker(newWorkerThread(), Clock()) { code, message ->
-        // Released apps know a failed write by this code.
-        app.error(if (code == "storage" && app !is ExtendedApp) "internal" else code, message)
+        app.error(if (code == "storage" && !profile.reportsStorageErrors) "internal" else code, message)
     }
     private val views = Views()
     private val session = Session(url.trimEnd('/'), user, context, store, worker, views)
@@ -65,7 +65,7 @@ class EngageClient(url: String, user: String, context: JSONObject, store: Store,
         val onScreen = HashMap<String, Delivery>()
         private val timers = Timers(worker)
 
-        override val isExtended: Boolean = app is ExtendedApp
+        override val profile: Profile = this@EngageClient.profile
 
         override fun token(): String? = app.token()
 
@@ -90,7 +90,7 @@ class EngageClient(url: String, user: String, context: JSONObject, store: Store,
         private fun showWaiting(now: Long) {
             val order = compareByDescending(Delivery::requestedAtNs).thenByDescending(Delivery::priority)
             for (delivery in session.deliveries.unfinished().filter { it.key !in onScreen }.sortedWith(order)) {
-                if (onScreen.isNotEmpty() && !isExtended) return
+                if (onScreen.isNotEmpty() && !profile.showsSeveralViews) return
                 if (now >= delivery.opensUntil || (!delivery.isRequested && !app.canShow(delivery.offer))) {
                     session.deliveries.defer(delivery)
                 } else if (session.deliveries.resume(delivery)) {

@@ -24,8 +24,7 @@ internal class Session(
 ) {
     /** Chooses and shows the views. */
     interface Listener {
-        /** False for a plain [App], which keeps the behaviour of the basic profile. */
-        val isExtended: Boolean
+        val profile: Profile
 
         fun token(): String?
 
@@ -145,7 +144,7 @@ internal class Session(
             "device" to device,
             "context" to context,
             "idle_ms" to usage.idleMs,
-            "defer" to listener.isExtended,
+            "defer" to listener.profile.defersOffers,
             "open" to JSONArray(deliveries.openKeys()),
             "acks" to withoutRefs(acks),
             "dismissals" to withoutRefs(dismissals),
@@ -201,7 +200,9 @@ internal class Session(
     private fun createDevice(store: Store): String { // C1
         val device = UUID.randomUUID().toString()
         runCatching { store.put("engage:device", device) }
-            .onFailure { if (listener.isExtended) worker.report("storage", it.toString()) else throw it }
+            .onFailure {
+                if (listener.profile.reportsStorageErrors) worker.report("storage", it.toString()) else throw it
+            }
         return device
     }
 

@@ -16,7 +16,8 @@ class Desktop(private val user: String) :
     private val stored = ConcurrentHashMap<String, String>()
     val views = ConcurrentHashMap<String, JSONObject>()
     val errors = CopyOnWriteArrayList<String>()
-    val client = EngageClient(Harness.call("url") as String, user, JSONObject(), this, this)
+    // Apps often configure a URL with a trailing slash.
+    val client = EngageClient("${Harness.call("url")}/", user, JSONObject(), this, this)
 
     @Volatile var state = State.OFFLINE
 

@@ -1,6 +1,7 @@
 package engage.android
 
 import engage.Delivery
+import engage.Profile
 import engage.RequestResult
 import engage.Session
 import engage.State
@@ -19,7 +20,7 @@ internal class UserViews(
     val display: Display,
     createSession: (Session.Listener) -> Session,
 ) : Session.Listener {
-    override val isExtended: Boolean = true
+    override val profile: Profile = Profile.EXTENDED
     val session: Session = createSession(this)
     val queue: ViewQueue = ViewQueue(session, worker, display) { Presentation(it, this) }
 
