@@ -1,5 +1,11 @@
 /**
- * Decides what a tour with `"if_missing": "show"` shows while its current stop cannot appear.
+ * The rules for a tour with `"if_missing": "show"` whose current stop cannot appear.
+ *
+ * Such a tour would have no card, so its user could not continue. Instead it shows a substitute card, which this code
+ * calls a rescue. For example, stop 1 is a menu's button and stop 2 is an item in that menu. If the user closes the
+ * menu, the tour repeats stop 1. If the user then presses Next, it shows the card of stop 2 without a target.
+ *
+ * These functions are pure. `stuck-stop.ts` measures the page for them.
  */
 import type { Tour } from "../content/payload.ts";
 

@@ -15,7 +15,7 @@ import { cardContent } from "./tour-card.ts";
 import { isOwnPage, isStopOn, openPage, withPage } from "./tour-pages.ts";
 import { type Marks, readMarks, type StopEvent, withEvent } from "./tour-record.ts";
 import { allowsRescue, type Rescue, showsIfMissing } from "./tour-rescue.ts";
-import { createRescuer, isFree } from "./tour-rescuer.ts";
+import { isFree, type Placement, watchStuckStop } from "./stuck-stop.ts";
 import { createTrail } from "./tour-trail.ts";
 import type { Stage, View } from "../frame/view.ts";
 
@@ -93,7 +93,7 @@ export function createTour(stage: Stage): View {
   let eventsBefore = Infinity;
   const trail = isPreview ? undefined : createTrail(`${subject.id}`, () => `${subject.window} ${highest}`);
   const measureControls = watchControls();
-  const rescuer = trail && createRescuer(trail);
+  const rescuer = trail && watchStuckStop(trail);
 
   const payload = (): Tour => subject.payload as Tour;
   const stop = (): Stop => payload().stops[at] as Stop;
@@ -105,15 +105,15 @@ export function createTour(stage: Stage): View {
   const isOn = (path: string, index: number): boolean => isStopOn(subject.requested ? { ...payload(), where: "*" } : payload(), index, path);
 
   /** In what a stop can stand now, and beside what. */
-  const spotOf = (path: string, index: number): readonly [spot?: Element, beside?: Element] => {
-    if (!isOn(path, index)) return [];
+  const spotOf = (path: string, index: number): Placement => {
+    if (!isOn(path, index)) return {};
     const candidate = payload().stops[index] as Stop;
     const isCurrent = index === at || index === drawnAt();
     const beside = chooseTarget(candidate, isCurrent ? target : undefined, isCurrent ? failed : []);
     const modal = openModal();
-    if ((candidate.target && !beside) || (modal && !closest(beside, (one) => one === modal))) return [];
+    if ((candidate.target && !beside) || (modal && !closest(beside, (one) => one === modal))) return {};
     // A dialog that isn't modal, or doesn't say so, may close by a click outside of it.
-    return [modal ?? closest(beside, (one) => one.matches("[role$=dialog]")) ?? document.documentElement, beside];
+    return { parent: modal ?? closest(beside, (one) => one.matches("[role$=dialog]")) ?? document.documentElement, anchor: beside };
   };
 
   /** Returns the card's current parent while it may wait there for a replacement of its target. */
@@ -196,7 +196,7 @@ export function createTour(stage: Stage): View {
 
   /** Whether a request has started the tour outside its pages, and the stop cannot appear there. */
   const isOffPage = (path: string): boolean =>
-    !!subject.requested && !spotOf(path, at)[0] && !isStopOn(payload(), at, path);
+    !!subject.requested && !spotOf(path, at).parent && !isStopOn(payload(), at, path);
 
   const openStopPage = (hasDeclined: boolean): void => {
     const inheritsPage = !stop().where && isOffPage(here);
@@ -383,13 +383,15 @@ export function createTour(stage: Stage): View {
     spot(path) {
       here = path;
       const mayRescue = hasFollowedClick() || allowsRescue(payload(), at, highest);
-      const [own, beside] = spotOf(path, at);
+      const own = spotOf(path, at);
       // A centered stop may explain the dialog that the stop before it has opened.
       const backdrop = stop().target || at === 0 ? undefined : findBackdrop();
-      const isStuck = mayRescue && !isFree([own, beside ?? backdrop]);
+      const usual = { parent: own.parent, anchor: own.anchor ?? backdrop };
+      const isStuck = mayRescue && !isFree(usual);
       if (!isStuck && isThere && !rescue) rescuer?.reset();
-      const due = isStuck && rescuer?.find({ stop: stop(), previous: payload().stops[at - 1], path, page: page(), placePrevious: () => spotOf(path, at - 1) });
-      const [next, spot, anchor] = due || [undefined, own, beside ?? backdrop];
+      const substitute = isStuck ? rescuer?.findSubstitute({ stop: stop(), previous: payload().stops[at - 1], path, page: page(), placePrevious: () => spotOf(path, at - 1) }) : undefined;
+      const next = substitute?.rescue;
+      const { parent: spot, anchor } = substitute ?? usual;
       const parent = !spot && !rescue && panel.isOpen && isThere && target && isOn(path, at) && parentDuringGrace();
       if (parent) return parent;
       const isChanged = next !== rescue;
@@ -407,7 +409,7 @@ export function createTour(stage: Stage): View {
     lead(path) {
       isLeading = true;
       // A tour without `where` is on every page, so only its stops tell where the target is.
-      const mayBeElsewhere = !spotOf(path, at)[0] && (stop().href || !payload().where);
+      const mayBeElsewhere = !spotOf(path, at).parent && (stop().href || !payload().where);
       if (mayBeElsewhere || isOffPage(path)) openPage(withPage(payload(), at), path);
     },
     about: () => found ?? overlay,
