@@ -1,5 +1,9 @@
-// Reads a past time in an export: its date, then its time of day, then its zone. The CLI has the same rules in
-// src/cli/input/past_time.rs. `Date.parse` is not used, because it guesses, and differs between browsers.
+// Reads the time at which a user finished, from a cell of another tool's export.
+//
+// Each tool writes times in its own way, and `Date.parse` guesses, and differs between browsers. So the cell is read
+// from left to right in three parts, each of which returns the text after it. For example, `Dec 3, 2026 at 2:05 pm CET`
+// has the date `dec 3, 2026`, the time of day `at 2:05 pm` and the zone `cet`. The CLI has the same rules in
+// src/cli/input/past_time.rs.
 
 import { type DateOrder, normalize, withYearFirst } from "./dateOrder";
 import { readZone } from "./exportZone";
