@@ -3,7 +3,10 @@
  * are not sent before the checklist is shown, and a server of 0.4.0 replaces its ticks instead of adding to them.
  */
 
-export type Remembered = readonly [isCollapsed: boolean, ticks: readonly string[]];
+export interface Remembered {
+  readonly isCollapsed: boolean;
+  readonly ticks: readonly string[];
+}
 
 export interface Memory {
   read(): Remembered;
@@ -11,7 +14,7 @@ export interface Memory {
   write(state?: Remembered): void;
 }
 
-const NOTHING: Remembered = [false, []];
+const NOTHING: Remembered = { isCollapsed: false, ticks: [] };
 
 /** There is one entry per checklist. `delivery` identifies the user's delivery, so that no other inherits the entry. */
 export function createMemory(id: string, delivery: string): Memory {
@@ -20,14 +23,14 @@ export function createMemory(id: string, delivery: string): Memory {
     read() {
       try {
         const [owner, isCollapsed, ticks] = JSON.parse(localStorage.getItem(key) ?? "[]");
-        return owner === delivery ? [isCollapsed, [...ticks]] : NOTHING;
+        return owner === delivery ? { isCollapsed: !!isCollapsed, ticks: [...ticks] } : NOTHING;
       } catch {
         return NOTHING;
       }
     },
     write(state) {
       try {
-        if (state) localStorage.setItem(key, JSON.stringify([delivery, ...state]));
+        if (state) localStorage.setItem(key, JSON.stringify([delivery, state.isCollapsed, state.ticks]));
         else localStorage.removeItem(key);
       } catch {
         // If storage is blocked or full, the state lasts for this page, and the server still gets the ticks.

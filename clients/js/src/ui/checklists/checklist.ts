@@ -1,17 +1,18 @@
 /**
- * Checklists: items that are ticked over many visits. The ticks are the data of acks for step 0, and only ever grow.
+ * A checklist: items that are ticked over many visits and on several devices.
+ *
+ * Ticks come from clicks, tracked events, attributes, completed campaigns, this device's storage and the server. They
+ * only ever grow, so the view keeps their union, and sends it as the data of an ack for step 0. For example, the server
+ * has `{"invite": true}` and the page tracks the event of `import`, so the view sends both. The last tick completes the
+ * delivery. `checklist-drawing.ts` draws it.
  */
-import { createMemory } from "./checklist-memory.ts";
-import { icon, link, make, redraw } from "../frame/dom.ts";
-import { makeWay } from "./make-way.ts";
-import { createMenuWatch } from "../host-page/menus.ts";
 import type { Checklist, ChecklistItem } from "../content/payload.ts";
-import type { Speech } from "../content/speech.ts";
+import { onPages, type Stage, type View } from "../frame/view.ts";
+import { createMenuWatch } from "../host-page/menus.ts";
 import { openPage } from "../tours/tour-pages.ts";
-import { button, cross, headline, logo, onPages, paragraph, type Stage, type View } from "../frame/view.ts";
-
-const TICK = "M6 12.5l4 4 8-9";
-const CHEVRON = "M6 9l6 6 6-6";
+import { type Drawing, drawChecklist, type Failure } from "./checklist-drawing.ts";
+import { createMemory } from "./checklist-memory.ts";
+import { makeWay } from "./make-way.ts";
 
 /** How long a finished checklist without `thanks` stays on screen. */
 const FINISHED_MS = 2000;
@@ -19,83 +20,134 @@ const FINISHED_MS = 2000;
 /** Up to this width, an expanded checklist covers much of the page. Matches the styles. */
 const PHONE_MAX_PX = 640;
 
-const isManual = ({ request, event, done }: ChecklistItem): boolean => [request, event, done].every((rule) => rule === undefined);
+interface State {
+  phase: "open" | "done" | "dismissed";
+  readonly ticks: Set<string>;
+  isCollapsed: boolean;
+  /** An ack reports the checklist as shown, so ticks wait on the device until it has been. */
+  wasShown: boolean;
+  failure: Failure | undefined;
+}
+
+const isManual = ({ request, event, done }: ChecklistItem): boolean =>
+  request === undefined && event === undefined && done === undefined;
+
+const payloadOf = ({ subject }: Stage): Checklist => subject.payload as Checklist;
+
+const asData = (ticks: ReadonlySet<string>): Record<string, true> => Object.fromEntries([...ticks].map((id) => [id, true]));
+
+/** Returns the ticks that the server has, or that an ack is about to give it. */
+function findSentTicks({ subject }: Stage): string[] {
+  const entries = Object.entries(subject.data ?? {});
+  return entries.filter(([, tick]) => tick === true).map(([id]) => id);
+}
+
+/** Adds the ticks that the server has, and those of the items whose attribute, event or campaign is done. */
+function collectTicks(stage: Stage, ticks: Set<string>): void {
+  const { activity } = stage;
+  for (const id of findSentTicks(stage)) ticks.add(id);
+  for (const { id, request, event, done } of payloadOf(stage).items) {
+    const isTracked = activity?.events.has(event as string);
+    const isCompleted = activity?.completed.has(request as string);
+    if (`${done}` === "true" || isTracked || isCompleted) ticks.add(id);
+  }
+}
+
+/** The server ticks items with `request` itself, also before the checklist is shown. Other ticks come from an ack. */
+function wasAcked(stage: Stage): boolean {
+  const sent = findSentTicks(stage);
+  return payloadOf(stage).items.some(({ id, request }) => request === undefined && sent.includes(id));
+}
+
+/** A direct publish may have options under which an ack for step 0 would settle it, or be ignored. */
+const canSendTicks = ({ subject }: Stage): boolean => subject.settleOn === "completed" && subject.nextStep === 1;
 
 export function createChecklist(stage: Stage): View {
-  const { subject, panel, activity, over } = stage;
-  const payload = (): Checklist => subject.payload as Checklist;
+  const { subject, panel, activity, isPreview, over: remove, look: placeAgain } = stage;
   const memory = activity && createMemory(subject.id as string, `${subject.window} ${activity.owner()}`);
   const remembered = memory?.read();
-  const ticks = new Set(remembered?.[1]);
-  let isCollapsed = !!remembered?.[0];
-  const storedTicks = (): string[] => Object.entries(subject.data ?? {}).flatMap(([id, tick]) => (tick === true ? id : []));
-  // The server ticks items with `request` itself, also before the checklist is shown. Other ticks come from an ack.
-  let isSeen = stage.isPreview || payload().items.some(({ id, request }) => request === undefined && storedTicks().includes(id));
   const menus = createMenuWatch();
-  let isDone = false;
-  let isDismissed = false;
-  /** The item whose campaign did not open, and the reason. */
-  let failure: { readonly id: string; readonly word: "completed" | "unavailable" } | undefined;
+  const state: State = {
+    phase: "open",
+    ticks: new Set(remembered?.ticks),
+    isCollapsed: remembered?.isCollapsed ?? false,
+    wasShown: isPreview || wasAcked(stage),
+    failure: undefined,
+  };
 
-  const remember = (): void => memory?.write(isDone || isDismissed ? undefined : [isCollapsed, [...ticks]]);
-  const asData = (): Record<string, true> => Object.fromEntries([...ticks].map((id) => [id, true]));
+  // A preview has no page to track events, so any click ticks.
+  const isTickedByClick = (item: ChecklistItem): boolean => isManual(item) || isPreview;
 
-  // A direct publish may have options under which an ack for step 0 would settle it, or be ignored.
-  const canSaveTicks = (): boolean => subject.settleOn === "completed" && subject.nextStep === 1;
-
-  const isMet = ({ request, event, done }: ChecklistItem): boolean =>
-    `${done}` === "true" || !!activity?.events.has(event as string) || !!activity?.completed.has(request as string);
-
-  const currentTicks = (): string[] => [...storedTicks(), ...payload().items.filter(isMet).map(({ id }) => id)];
-
-  /** Adds the ticks from every source, and sends their union if the server lacks any. */
-  function refresh(clickedId?: string): void {
-    if (isDone || isDismissed) return;
-    const countBefore = ticks.size;
-    for (const id of currentTicks()) ticks.add(id);
-    if (clickedId !== undefined) ticks.add(clickedId);
-    isDone = payload().items.every(({ id }) => ticks.has(id));
-    if (isDone) {
-      void subject.complete(asData());
-      if (!panel.isOpen) {
-        remember();
-        over();
-        return;
-      }
-      isCollapsed = false;
-      if (!payload().thanks && !stage.isPreview) setTimeout(over, FINISHED_MS);
-    } else if (isSeen && canSaveTicks() && ticks.size > storedTicks().length) {
-      // An ack reports the checklist as shown, so ticks from before that wait on the device.
-      void subject.step(0, asData());
-    }
-    if (!isDone && ticks.size === countBefore) return;
-    remember();
-    draw();
-    if (panel.isOpen && !isCollapsed) stage.announce();
+  function remember(): void {
+    const { phase, isCollapsed, ticks } = state;
+    memory?.write(phase === "open" ? { isCollapsed, ticks: [...ticks] } : undefined);
   }
 
-  function setCollapsed(next: boolean): void {
-    isCollapsed = next;
+  function draw(isNew = false): void {
+    const checklist = payloadOf(stage);
+    const actions = { activate, toggle: () => setCollapsed(!state.isCollapsed), dismiss, close: remove };
+    const isDone = state.phase === "done";
+    const drawing: Drawing = { ...state, ...actions, checklist, speech: stage.speech(checklist), isDone, isTickedByClick };
+    drawChecklist(panel.element, drawing, isNew);
+  }
+
+  function showProgress(): void {
     remember();
-    draw(true);
-    stage.look();
+    draw();
+    if (panel.isOpen && !state.isCollapsed) stage.announce();
+  }
+
+  /** Adds the ticks from every source, and sends their union if the server lacks any. */
+  function updateTicks(newTick?: string): void {
+    if (state.phase !== "open") return;
+    const { ticks } = state;
+    const countBefore = ticks.size;
+    collectTicks(stage, ticks);
+    if (newTick !== undefined) ticks.add(newTick);
+    if (payloadOf(stage).items.every(({ id }) => ticks.has(id))) {
+      complete();
+      return;
+    }
+    const hasUnsentTicks = ticks.size > findSentTicks(stage).length;
+    if (hasUnsentTicks && state.wasShown && canSendTicks(stage)) void subject.step(0, asData(ticks));
+    if (ticks.size > countBefore) showProgress();
+  }
+
+  function complete(): void {
+    state.phase = "done";
+    void subject.complete(asData(state.ticks));
+    if (!panel.isOpen) {
+      remember();
+      remove();
+      return;
+    }
+    state.isCollapsed = false;
+    if (!payloadOf(stage).thanks && !isPreview) setTimeout(remove, FINISHED_MS);
+    showProgress();
   }
 
   function dismiss(): void {
-    isDismissed = true;
+    state.phase = "dismissed";
     remember();
-    void subject.dismiss(ticks.size ? asData() : undefined);
-    over();
+    void subject.dismiss(state.ticks.size > 0 ? asData(state.ticks) : undefined);
+    remove();
+  }
+
+  function setCollapsed(isCollapsed: boolean): void {
+    state.isCollapsed = isCollapsed;
+    remember();
+    draw(true);
+    placeAgain();
   }
 
   function uncoverPage(): void {
-    if (matchMedia(`(max-width: ${PHONE_MAX_PX}px)`).matches && !isDone) setCollapsed(true);
+    const isPhone = matchMedia(`(max-width: ${PHONE_MAX_PX}px)`).matches;
+    if (isPhone && state.phase !== "done") setCollapsed(true);
   }
 
   function activate(item: ChecklistItem): void {
-    // A preview has no page to track events, so any click ticks.
-    if (isManual(item) || stage.isPreview) refresh(item.id);
-    if (stage.isPreview) return;
+    if (isTickedByClick(item)) updateTicks(item.id);
+    if (isPreview) return;
     if (item.request !== undefined) requestCampaign(item, item.request);
     else if (item.href) uncoverPage();
   }
@@ -104,10 +156,11 @@ export function createChecklist(stage: Stage): View {
     let hasLeft = false;
     stage.request?.(campaign, (result) => {
       const hasFailed = result === "error" || result === "unavailable";
-      // A new tick is a visible result, and needs no message.
-      const isUnchanged = result === "completed" && ticks.has(id);
-      failure = hasFailed || isUnchanged ? { id, word: hasFailed ? "unavailable" : "completed" } : undefined;
-      if (result === "completed") refresh(id);
+      if (hasFailed) state.failure = { id, word: "unavailable" };
+      // A new tick is a visible result, so only an item that had its tick needs a message.
+      else if (result === "completed" && state.ticks.has(id)) state.failure = { id, word: "completed" };
+      else state.failure = undefined;
+      if (result === "completed") updateTicks(id);
       draw();
       if (hasFailed || hasLeft || !href) return;
       // Leaving the page earlier could lose the request.
@@ -117,76 +170,30 @@ export function createChecklist(stage: Stage): View {
     });
   }
 
-  function row(speech: Speech, item: ChecklistItem): HTMLElement {
-    const isTicked = ticks.has(item.id);
-    const content = document.createDocumentFragment();
-    const mark = make("span", { class: "mark", role: isTicked && "img", "aria-label": isTicked && speech.word("done") }, isTicked && icon(TICK));
-    content.append(mark, make("span", {}, speech.text(item.text)));
-    const looks = { class: isTicked ? "item ticked" : "item", part: isTicked ? "item ticked" : "item" };
-    const control = { ...looks, name: `item-${item.id}`, click: () => activate(item) };
-    const opensCampaign = item.request !== undefined;
-    const isButton = opensCampaign || isManual(item) || stage.isPreview;
-    const element =
-      (!opensCampaign && link(item.href, control, content)) ||
-      (isButton ? make("button", { type: "button", ...control }, content) : make("div", looks, content));
-    const reason = failure?.id === item.id && make("p", { class: "fault", role: "alert" }, speech.word(failure.word));
-    return make("li", {}, element, reason);
-  }
-
-  function draw(isNew = false): void {
-    const { title, text, thanks, items, closable, side } = payload();
-    const { element } = panel;
-    const speech = stage.speech(payload());
-    const name = speech.text(title);
-    const count = items.filter(({ id }) => ticks.has(id)).length;
-    const fraction = make("bdi", { class: "count", dir: "ltr" }, `${count} / ${items.length}`);
-    const toggle = { type: "button", name: "toggle", "aria-expanded": `${!isCollapsed}`, click: () => setCollapsed(!isCollapsed) };
-    element.dataset.side = side ?? "";
-    element.classList.toggle("collapsed", isCollapsed);
-    if (isCollapsed) {
-      const attributes = { ...toggle, id: "title", class: "button launcher", part: "launcher", tabindex: 0 };
-      redraw(element, isNew, make("button", attributes, icon(TICK), !!name && make("span", {}, name), " ", fraction));
-      return;
-    }
-    const filled = make("i", {});
-    filled.style.width = `${(100 * count) / items.length}%`;
-    const heading = headline(speech, name);
-    if (!name) heading.append(fraction);
-    const body = make(
-      "div",
-      { class: "body" },
-      logo(payload()),
-      heading,
-      paragraph(speech, (isDone && thanks) || text),
-      make("p", { class: "meter" }, make("span", { class: "bar", part: "progress" }, filled), !!name && fraction),
-      make("ul", { class: "items", role: "list" }, ...items.map((item) => row(speech, item))),
-    );
-    const foot = make("div", { class: "foot end" }, !isDone && closable !== false && button(speech.word("dismiss"), "bare", "dismiss", dismiss));
-    const corner = isDone ? cross(speech, over) : make("button", { ...toggle, class: "close", part: "close", "aria-label": speech.word("collapse") }, icon(CHEVRON));
-    const scrollTop = element.querySelector(".body")?.scrollTop ?? 0;
-    redraw(element, isNew, make("div", { class: "line" }, body, foot, corner));
-    body.scrollTop = scrollTop;
-  }
-
-  if (stage.isPreview) for (const id of currentTicks()) ticks.add(id);
+  if (isPreview) collectTicks(stage, state.ticks);
 
   return {
     draw,
+    /** Returns the element that contains the checklist on a page, if it belongs there. */
     spot: onPages(subject),
+    /** Called regularly while the checklist is on screen. */
     stand: () => makeWay(panel.element, subject.urgent ? [] : menus.findOpen()),
+    /** Called when the user has requested the checklist, perhaps from a menu that stays open. */
     lead() {
-      // The user may have requested the checklist from a menu that stays open.
       menus.reset();
-      if (isCollapsed) setCollapsed(false);
+      if (state.isCollapsed) setCollapsed(false);
     },
     refresh(wasSeen) {
-      isSeen ||= wasSeen;
-      refresh();
+      if (wasSeen) state.wasShown = true;
+      updateTicks();
     },
-    // Escape never dismisses a checklist.
-    close: () => (isDone ? over() : isCollapsed || setCollapsed(true)),
+    /** Escape never dismisses a checklist. */
+    close() {
+      if (state.phase === "done") remove();
+      else if (!state.isCollapsed) setCollapsed(true);
+    },
     get isDone() {
-      return isDone;
+      return state.phase === "done";
     },
   };
 }
