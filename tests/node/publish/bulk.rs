@@ -102,8 +102,7 @@ async fn bulk_publish_is_limited_to_ten_thousand_items() {
     let prefix = fresh("crowd");
     let users: Vec<String> = (0..10_001).map(|number| format!("{prefix}-{number}")).collect();
     let engagement = json!({"id": "news", "payload": 1, "window": "1m"});
-    let rejected = api.post(PATH, &json!({"users": users, "engagement": engagement})).await;
-    assert!(matches!(rejected.status, 400 | 413), "10,001 users: {rejected:?}");
+    api.post(PATH, &json!({"users": users, "engagement": engagement})).await.problem(413, "too_large");
     let queued = results(&api.post(PATH, &json!({"users": users[..10_000], "engagement": engagement})).await.ok(200));
     assert_eq!(queued.len(), 10_000);
     let accepted = queued.iter().zip(&users).filter(|(result, user)| result["status"] == "queued" && result["user"] == **user).count();
