@@ -76,3 +76,10 @@ fn dismissed_replay_does_not_return_when_an_import_is_undone() {
     let import = |is_undo| Event::Import { campaign: 0, is_anonymous: false, is_undo };
     play(Kind::Survey, OnRequest::Repeat, &[&[import(false), ANN_ASKS, Do(Dismiss, 0), import(true)]]);
 }
+
+#[test]
+fn follow_up_sees_an_earlier_completion_despite_the_import_of_a_merged_id() {
+    let import = Event::Import { campaign: 0, is_anonymous: true, is_undo: false };
+    let plan = Plan { kind: Kind::Survey, on_request: Some(OnRequest::Once), traits: vec![Trait::Window, Trait::Remember] };
+    play_plan(plan, &[&[ANN_ASKS, Do(Finish, 0), Event::StayAway(40 * DAY), import, SignIn]]);
+}

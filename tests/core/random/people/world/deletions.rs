@@ -132,7 +132,9 @@ impl World<'_> {
                 // After a merge, a dismissal hides the other ID's completion of an earlier round.
                 let round = &histories[campaign].round;
                 let may_be_hidden = self.signed_in_at.is_some() && histories[campaign].has_ever_completed && !round.is_completed;
-                let is_excluded = self.is_visitor(person) || round.is_imported && !round.is_completed;
+                // A real completion outranks an import, even if it is of an earlier round.
+                let is_of_completion = self.answers.attempts.iter().any(|attempt| attempt.is_completed && Some(attempt.latest) == serial);
+                let is_excluded = self.is_visitor(person) || round.is_imported && !round.is_completed && !is_of_completion;
                 let agrees = is_selected == (matches && !is_excluded) || !is_selected && may_be_hidden;
                 ensure(agrees, "a follow-up disagrees with the export")?;
                 let completed = round.completed_answer;
