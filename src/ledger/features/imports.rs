@@ -94,8 +94,9 @@ fn undo(user: &mut User, context: &mut Context<'_>, campaign: &Campaign) -> Impo
 /// Returns whether an import withdrew a delivery that the user had seen, and no late answer has completed it.
 fn is_interrupted(record: &Settled) -> bool {
     let was_seen = record.campaign_delivery.is_some_and(|past| past.was_seen);
-    let is_completed_late = record.data.is_some_and(|data| data.step >= record.steps);
-    record.is_withdrawn_by_import() && was_seen && !is_completed_late
+    // A deleted response may have been such an answer.
+    let may_be_completed_late = record.is_deleted() || record.data.is_some_and(|data| data.step >= record.steps);
+    record.is_withdrawn_by_import() && was_seen && !may_be_completed_late
 }
 
 /// Returns whether the campaign's next delivery replaces one that an import interrupted. It then continues the round:

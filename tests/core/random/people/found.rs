@@ -83,3 +83,10 @@ fn follow_up_sees_an_earlier_completion_despite_the_import_of_a_merged_id() {
     let plan = Plan { kind: Kind::Survey, on_request: Some(OnRequest::Once), traits: vec![Trait::Window, Trait::Remember] };
     play_plan(plan, &[&[ANN_ASKS, Do(Finish, 0), Event::StayAway(40 * DAY), import, SignIn]]);
 }
+
+#[test]
+fn undo_of_an_import_agrees_with_the_deletion_of_the_interrupted_response() {
+    let import = |is_anonymous, is_undo| Event::Import { campaign: 0, is_anonymous, is_undo };
+    let events = [ANN_ASKS, Do(Answer, 0), import(true, false), SignIn, Event::Delete(0), import(false, true)];
+    play(Kind::Survey, OnRequest::Once, &[&events]);
+}

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::mem::take;
 use std::ops::RangeInclusive;
 
+use engage::ledger::model::reply::State;
 use engage::ledger::responses::ResponseRecord;
 use serde_json::Value;
 
@@ -111,6 +112,10 @@ impl History {
     pub fn delete(&mut self, answer: Option<u64>, record: &ResponseRecord) {
         if !record.state.is_settled() {
             self.dismiss();
+        }
+        // A documented limit: undoing an import does not reopen an attempt whose response was deleted.
+        if self.round.is_imported && record.state == State::Withdrawn {
+            self.round.is_expired = true;
         }
         self.has_deletion = true;
         self.deleted_count += u64::from(!record.is_superseded);
