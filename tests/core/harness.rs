@@ -21,7 +21,7 @@ pub const EDGE: EdgeId = EdgeId(7);
 
 /// The rule versions of the releases. Each must have a recording.
 pub const RELEASED_VERSIONS: &[Version] =
-    &[Version(1), Version(6), Version(7), Version(8), Version(9), Version(10), Version(11), Version(12)];
+    &[Version(1), Version(6), Version(7), Version(8), Version(9), Version(10), Version(11), Version(12), Version(13)];
 
 /// Returns an engagement with default settings.
 pub fn engagement(id: &str) -> Engagement {
