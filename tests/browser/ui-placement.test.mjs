@@ -71,6 +71,11 @@ const DIALOGS = {
     `<div id="dim" hidden><div id="shade"></div><div id="box"><button id="save">Save</button></div></div>`,
     "#dim { position: fixed; inset: 0 } #shade { position: absolute; inset: 0; background: #0008 }",
   ],
+  "whose backdrop is stretched over the page": [
+    `<div id="dim" hidden><div id="shade"></div><div id="box"><button id="save">Save</button></div></div>`,
+    "#shade { position: absolute; inset: 0; z-index: 1040; background: #0008 } #box { z-index: 1050 }",
+  ],
+  "whose button is a div": [`<div id="dim" hidden><div id="box"><div id="save">Save</div></div></div>`, `#dim { ${DIM} } #save { cursor: pointer }`],
 };
 
 for (const [name, [dialog, css]] of Object.entries(DIALOGS)) {
@@ -117,6 +122,11 @@ for (const [name, css] of Object.entries({ wallpaper: `#tint { ${DIM}; z-index: 
 
 const LAYERS = {
   "a tinted picture": [`<div id="layer"></div><a id="above" href="#">Start</a>`, `#layer { ${DIM}; position: absolute }`],
+  "a raised tint over one section": [
+    `<div id="layer"><a href="#">Start</a></div>`,
+    `#layer { ${DIM}; position: absolute; z-index: 1000 } main { height: 300vh }`,
+  ],
+  "a layer over clickable rows": [`<div id="row">Invoice</div><div id="layer">Please wait</div>`, `#layer { ${DIM} } #row { cursor: pointer }`],
   "a layer without controls": [`<div id="layer">Please wait</div>`, `#layer { ${DIM} }`],
   "a layer with unusable controls": [
     `<div id="layer" tabindex="-1"><button disabled>Pay</button><button hidden>Cancel</button></div>`,
@@ -245,6 +255,16 @@ for (const [name, payload] of Object.entries({
     await page.evaluate(() => wide.scrollIntoView({ block: "end", inline: "end" }));
     await page.waitForFunction(() => visualViewport.offsetLeft > 400 && visualViewport.offsetTop > 400);
     await until("the view has followed", () => fitsScreen(page));
+  });
+}
+
+for (const kind of ["toast", "banner", "modal"]) {
+  test(`a ${kind} opens on the screen of a wide right-to-left page`, async () => {
+    const page = await live.open({ html: `<div id="wide">Table</div>`, css: "html { direction: rtl } #wide { width: 900px; height: 3000px }", ...PHONE });
+    await page.waitForFunction(() => innerWidth > 900);
+    await live.put({ kind, title: "News" });
+    await sees(page, "News");
+    await until("the view fits the screen", () => fitsScreen(page));
   });
 }
 

@@ -188,6 +188,25 @@ test("a modal takes the focus as an alertdialog, and gives it back with the care
   assert.equal(await page.locator("#notes").inputValue(), "Hi! Dear Ann");
 });
 
+for (const [name, html, kind] of [
+  ["a text area", "<textarea id=field></textarea>", "survey"],
+  ["an email field", "<input id=field type=email>", "modal"],
+  ["an editor", "<div id=field contenteditable></div>", "modal"],
+]) {
+  test(`typing continues in ${name} after a ${kind} was answered with the mouse`, async () => {
+    const screen = await live.openDevice();
+    await screen.page.locator("main").evaluate((main, html) => main.insertAdjacentHTML("beforeend", html), html);
+    const field = screen.page.locator("#field");
+    await field.pressSequentially("An");
+    await screen.page.keyboard.press("ArrowLeft");
+    await sendUrgent(screen, kind, "Pay", { slot: "center" });
+    await answer(screen, kind);
+    await screen.shows();
+    await screen.page.keyboard.type("de");
+    assert.equal(await field.evaluate((element) => element.value ?? element.textContent), "Aden");
+  });
+}
+
 for (const name of ["native-dialog", "radix-dialog", "bootstrap-dialog", "focus-trap"]) {
   test(`a modal takes the focus from the app's form, and gives it back: ${name}`, async () => {
     const screen = await live.openDevice({ app: libraries });

@@ -1,10 +1,12 @@
 /**
  * The element in which a view stands: out of reach of the page's styles, above all that the page shows, and in its slot.
  */
+import { readCaret, restoreCaret, type Caret } from "./caret.ts";
 import { heading, listen, make, STEP_EVENT } from "./dom.ts";
 import { createLock, type Lock } from "./lock.ts";
+import { measureOffScreen } from "./off-screen.ts";
 import { isOpenPopover } from "../host-page/overlays.ts";
-import type { Side, Slot, Theme } from "../content/payload.ts";
+import type { Slot, Theme } from "../content/payload.ts";
 import { createPush, type Push } from "../host-page/push.ts";
 import { focused } from "../host-page/target.ts";
 import { createGuard, isComposing } from "./slips.ts";
@@ -41,16 +43,6 @@ const SCROLLING = ["wheel", "touchmove"];
 
 const VIEWPORT_EVENTS = ["resize", "scroll"];
 
-/**
- * Returns how far the window extends beyond each edge of the screen. On a phone, a page that is wider than the screen
- * enlarges the window, to which fixed elements are positioned. Media queries still get the screen's width.
- */
-function offScreen({ offsetLeft, offsetTop, width, height }: VisualViewport): Record<Side, number> {
-  const isEnlarged = matchMedia(`(max-width: ${innerWidth - 2}px)`).matches;
-  if (!isEnlarged) return { top: 0, right: 0, bottom: 0, left: 0 };
-  return { top: offsetTop, right: innerWidth - width - offsetLeft, bottom: innerHeight - height - offsetTop, left: offsetLeft };
-}
-
 /** An element with a shadow root of its own, in which the page's styles have no say. */
 export function createHost(): readonly [HTMLElement, ShadowRoot] {
   const host = document.createElement("engage-view");
@@ -71,6 +63,7 @@ export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Sp
   let isOpen = false;
   /** Where the focus was before it came in here. */
   let outside: HTMLElement | null = null;
+  let caret: Caret | undefined;
   let theme: Theme | undefined;
   let push: Push | undefined;
   let fittedWidth = 0;
@@ -110,7 +103,7 @@ export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Sp
     if (!sight || sight.scale > 1.01) return;
     element.style.setProperty("--height", `${sight.height}px`);
     element.style.setProperty("--keyboard", `${Math.max(0, innerHeight - sight.height - sight.offsetTop)}px`);
-    for (const [side, length] of Object.entries(offScreen(sight))) element.style.setProperty(`--off-${side}`, `${length}px`);
+    for (const [side, length] of Object.entries(measureOffScreen(sight, root))) element.style.setProperty(`--off-${side}`, `${length}px`);
   };
 
   return {
@@ -126,7 +119,10 @@ export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Sp
       // The browser closes a popover when the app moves one of its ancestors.
       const wasClosed = !!element.popover && !isOpenPopover(element);
       if (isOpen && host.parentNode === parent && !wasClosed) return;
-      if (isModal && !isOpen) outside = focused() as HTMLElement | null;
+      if (isModal && !isOpen) {
+        outside = focused() as HTMLElement | null;
+        caret = readCaret(outside);
+      }
       // What is moved has left the top of the page by that.
       if (host.parentNode !== parent) parent.append(host);
       isOpen = true;
@@ -170,6 +166,7 @@ export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Sp
       // The browser gives a dialog's focus back, but not after the dialog has moved.
       const hasLostFocus = isModal && document.activeElement === document.body;
       if (hadFocus || hasLostFocus) outside?.focus({ preventScroll: true });
+      if (caret) restoreCaret(caret);
     },
   };
 }

@@ -40,6 +40,7 @@ const STYLES = `
 .top, .bottom { inset-inline: 0; border-width: 0 0 1px; border-radius: 0; max-height: calc(var(--height, 100vh) * .8); }
 .top { top: 0; padding-top: env(safe-area-inset-top); }
 .bottom { bottom: var(--keyboard, 0px); border-width: 1px 0 0; padding-bottom: env(safe-area-inset-bottom); }
+.left-edge { position: fixed; inset: 0 auto auto 0; margin: 0; }
 dialog::backdrop { background: rgb(14 17 30 / .5); }
 :host([inline]) .panel { position: relative; inset: auto; z-index: auto; margin: 0 auto; max-width: 100%; max-height: none; }
 
@@ -90,7 +91,7 @@ img { display: block; width: 100%; height: 100%; object-fit: contain; overflow: 
 .center .body { padding: 28px 28px 4px; }
 .center .foot { padding: 20px 28px 28px; }
 
-.button, .close { font: inherit; font-weight: 600; cursor: pointer; -webkit-tap-highlight-color: transparent; }
+.button, .close { font: inherit; font-weight: 600; cursor: pointer; user-select: none; -webkit-tap-highlight-color: transparent; }
 .button {
   display: inline-flex; align-items: center; justify-content: center; min-height: 40px; margin: 0; padding: 8px 16px; max-width: 100%;
   border: 1px solid transparent; border-radius: var(--small); background: var(--accent); color: var(--on-accent); line-height: 1.3; text-decoration: none; overflow-wrap: anywhere;

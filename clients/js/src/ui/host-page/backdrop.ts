@@ -2,7 +2,8 @@
  * Recognises a modal dialog without ARIA attributes by its backdrop: a translucent layer that fills the window and
  * covers the page's content. Two more conditions rule out layers that only look like one:
  *
- * - The layer is fixed, or inside a fixed element. The tint over a slideshow scrolls with the page.
+ * - The layer is fixed, is inside a fixed element, or lies far above the whole page. The tint over a slideshow belongs
+ *   to one section, and scrolls with it.
  * - A control or a frame is in or above the layer. A "Please wait" layer has none, and may be waiting for a view.
  */
 import { pageVersion } from "./page-changes.ts";
@@ -16,6 +17,12 @@ const CONTENT_CHECKS_MAX = 20;
 const CONTROLS = `:is(a[href],button,input,select,textarea,summary,iframe,[contenteditable],[onclick],[role=button],
   [tabindex]:not([tabindex^="-"])):not(:disabled)`;
 const CONTROL_CHECKS_MAX = 200;
+
+/** A script can turn these into controls. Only their cursor then shows it. */
+const PLAIN_ELEMENTS = "div,span,li,img";
+
+/** Dialog libraries put their backdrops at this `z-index` or above. A tint only has to be above its picture. */
+const OVERLAY_Z_INDEX_MIN = 1000;
 
 /** The part of the window that a backdrop fills at least. It may leave out a header or a scrollbar. */
 const COVERAGE_MIN = 0.8;
@@ -31,10 +38,16 @@ export function isTranslucent({ backgroundColor, opacity, backdropFilter }: Pick
 
 const isFixed = (element: Element): boolean => getComputedStyle(element).position === "fixed";
 
+/** Framework7 and Magnific Popup stretch a backdrop over the page instead of fixing it. */
+function liesAbovePage(layer: Element, { zIndex }: CSSStyleDeclaration): boolean {
+  if (zIndex === "auto" || Number(zIndex) < OVERLAY_Z_INDEX_MIN) return false;
+  return layer.getBoundingClientRect().height > document.documentElement.scrollHeight * COVERAGE_MIN;
+}
+
 function dimsWindow(element: Element): boolean {
   const style = getComputedStyle(element);
   if (!/fixed|absolute/.test(style.position) || style.visibility !== "visible" || !isTranslucent(style)) return false;
-  if (!closest(element, isFixed)) return false;
+  if (!closest(element, isFixed) && !liesAbovePage(element, style)) return false;
   const { left, top, right, bottom } = element.getBoundingClientRect();
   const width = Math.min(right, innerWidth) - Math.max(left, 0);
   const height = Math.min(bottom, innerHeight) - Math.max(top, 0);
@@ -76,7 +89,9 @@ function hasControl(layer: Element, stack: readonly Element[]): boolean {
   if (controls.some((control) => closest(control, (one) => boxes.includes(one)) && isRendered(control))) return true;
   // A dialog is usually at the end of the document.
   const inWindow = controls.filter(middleOf).slice(-CONTROL_CHECKS_MAX).reverse();
-  return inWindow.some((control) => orderOf(control, layer) > 0 && isRendered(control));
+  if (inWindow.some((control) => orderOf(control, layer) > 0 && isRendered(control))) return true;
+  const lastElements = [...document.querySelectorAll(PLAIN_ELEMENTS)].slice(-CONTROL_CHECKS_MAX);
+  return lastElements.some((element) => getComputedStyle(element).cursor === "pointer" && orderOf(element, layer) > 0);
 }
 
 /** Returns the topmost backdrop. */
