@@ -39,9 +39,10 @@ function sleep(ms) {
 /** Waits until the server has handled everything that the app has sent, and the app has the responses. */
 const sync = () => app.engage.track("sync");
 
+/** Checks a delivery's state while the app's clock stands still. An ack may commit after the response to `sync`. */
 async function expectState(id, state) {
   await sync();
-  expect((await node.api.delivery(app.user, id)).state).toBe(state);
+  await app.waitForDelivery(state, id);
 }
 
 /** Waits until the view accepts taps, and the SDK knows that it is shown. */
