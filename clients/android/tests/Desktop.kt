@@ -16,6 +16,7 @@ class Desktop(private val user: String) :
     private val stored = ConcurrentHashMap<String, String>()
     val views = ConcurrentHashMap<String, JSONObject>()
     val errors = CopyOnWriteArrayList<String>()
+
     // Apps often configure a URL with a trailing slash.
     val client = EngageClient("${Harness.call("url")}/", user, JSONObject(), this, this)
 
