@@ -91,7 +91,7 @@ img { display: block; width: 100%; height: 100%; object-fit: contain; overflow: 
 .center .body { padding: 28px 28px 4px; }
 .center .foot { padding: 20px 28px 28px; }
 
-.button, .close { font: inherit; font-weight: 600; cursor: pointer; user-select: none; -webkit-tap-highlight-color: transparent; }
+.button, .close { font: inherit; font-weight: 600; cursor: pointer; -webkit-user-select: none; user-select: none; -webkit-tap-highlight-color: transparent; }
 .button {
   display: inline-flex; align-items: center; justify-content: center; min-height: 40px; margin: 0; padding: 8px 16px; max-width: 100%;
   border: 1px solid transparent; border-radius: var(--small); background: var(--accent); color: var(--on-accent); line-height: 1.3; text-decoration: none; overflow-wrap: anywhere;
