@@ -2,8 +2,8 @@
  * When a modal closes, Chromium returns the focus to the app's field. But if the user has clicked in the modal, the
  * caret does not return with it: the field then ignores keys, or inserts them at its start. So a modal saves the caret.
  *
- * A script cannot set the caret of some fields, such as `email`. They keep it after a click on a view's button, because
- * those have `user-select: none`.
+ * A script cannot set the caret of some fields, such as `type="email"`. Those fields rely on `user-select: none` on the
+ * view's buttons, with which a click leaves the caret where it is.
  */
 import { focused } from "../host-page/target.ts";
 

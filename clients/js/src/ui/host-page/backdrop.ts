@@ -2,8 +2,8 @@
  * Recognises a modal dialog without ARIA attributes by its backdrop: a translucent layer that fills the window and
  * covers the page's content. Two more conditions rule out layers that only look like one:
  *
- * - The layer is fixed, is inside a fixed element, or lies far above the whole page. The tint over a slideshow belongs
- *   to one section, and scrolls with it.
+ * - The layer is fixed, is inside a fixed element, or is as tall as the page and has a high `z-index`. The tint over a
+ *   slideshow belongs to one section, and scrolls with it.
  * - A control or a frame is in or above the layer. A "Please wait" layer has none, and may be waiting for a view.
  */
 import { pageVersion } from "./page-changes.ts";
@@ -18,7 +18,7 @@ const CONTROLS = `:is(a[href],button,input,select,textarea,summary,iframe,[conte
   [tabindex]:not([tabindex^="-"])):not(:disabled)`;
 const CONTROL_CHECKS_MAX = 200;
 
-/** A script can turn these into controls. Only their cursor then shows it. */
+/** Elements that apps use as buttons by adding a click listener. They count as controls with `cursor: pointer`. */
 const PLAIN_ELEMENTS = "div,span,li,img";
 
 /** Dialog libraries put their backdrops at this `z-index` or above. A tint only has to be above its picture. */
