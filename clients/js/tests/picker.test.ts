@@ -7,6 +7,7 @@ import { isPersonalMarker, isPersonalName, isPersonalText, type Link, recogniseA
 import { linkSelectors } from "../src/picker/links.ts";
 import { isStableAttribute, isStableClass } from "../src/picker/names.ts";
 import { segmentsBelowNavigation } from "../src/picker/navigation.ts";
+import { NameIndex } from "../src/picker/words.ts";
 
 const link = (path: string, text: string, place: Link["place"] = "content"): Link => ({ path, text, place });
 
@@ -76,6 +77,24 @@ test("names and texts with the author's data are personal", () => {
   for (const [value, ...expected] of cases) {
     assert.deepEqual([isPersonalName(value, author), isPersonalText(value, author)], expected, value);
   }
+});
+
+test("an index finds names of any length as whole words", () => {
+  const index = new NameIndex(["ann", "Q3 budget", "New York sales plan", "—"]);
+  const cases: [text: string, isMentioned: boolean][] = [
+    ["Ann", true],
+    ["openAnnMenu", true],
+    ["banner", false],
+    ["row-q3-budget", true],
+    ["q3-old-budget", false],
+    ["budget", false],
+    ["edit_new_york_sales_plan_17", true],
+    ["new-york-sales", false],
+    ["—", true],
+    ["", false],
+  ];
+  for (const [text, isMentioned] of cases) assert.equal(index.isMentionedIn(text), isMentioned, text);
+  assert.equal(new NameIndex([]).isMentionedIn("ann"), false);
 });
 
 test("a marker may name its section, but not the author's data", () => {

@@ -13,6 +13,7 @@
  *
  * The `isPersonal…` functions then test a part of a selector against those words.
  */
+import { hasWords, mentions, NameIndex } from "./words.ts";
 
 export interface Link {
   /** The path of a link within the app. */
@@ -37,6 +38,8 @@ export interface Author {
   readonly possibleRecords: readonly string[];
   /** The segments of the current page's path. */
   readonly segments: readonly string[];
+  /** The user IDs, records and possible records together. */
+  readonly personalNames: NameIndex;
 }
 
 /** Fewer links than this do not show that their first segment is a workspace. */
@@ -62,18 +65,6 @@ export const segmentsOf = (path: string): string[] => path.match(/[^/#!]+/g) ?? 
 export const isBasePath = (segment: string): boolean => BASE_PATH.test(segment);
 
 export const isRecordId = (segment: string): boolean => RECORD_ID.test(segment);
-
-/** Puts a space around each word, so that `includes` matches whole words: `userAnn` becomes ` user Ann `. */
-function wordsOf(text: string): string {
-  const words = text.split(/[^\p{L}\p{N}]+|(?<=\p{Ll})(?=\p{Lu})/u).filter(Boolean);
-  return ` ${words.join(" ") || text} `;
-}
-
-const hasWords = (text: string, name: string): boolean => wordsOf(text).includes(wordsOf(name));
-
-/** Whether a text has a name as whole words in any case, so `userAnn` mentions `ann` and `banner` does not. */
-const mentions = (text: string, name: string): boolean =>
-  wordsOf(text).toLowerCase().includes(wordsOf(name).toLowerCase());
 
 const isUserId = (segment: string | undefined, userIds: readonly string[]): boolean =>
   userIds.some((id) => id.toLowerCase() === segment?.toLowerCase());
@@ -147,12 +138,12 @@ export function recogniseAuthor({ user, path, links }: Page): Author {
   // In `/ann/website/issues/17`, these are `website` and `17`.
   const ownSegments = segments.filter((segment, index) => isRecordId(segment) || isUserId(segments[index - 1], userIds));
   const possibleRecords = [...ownSegments, ...findCommonFirstSegments(links)];
-  return { userIds, records: [...records], possibleRecords, segments };
+  const personalNames = new NameIndex([...userIds, ...records, ...possibleRecords]);
+  return { userIds, records: [...records], possibleRecords, segments, personalNames };
 }
 
 /** Whether an ID, a class or an attribute's value may differ for other users. */
-export const isPersonalName = (value: string, { userIds, records, possibleRecords }: Author): boolean =>
-  [...userIds, ...records, ...possibleRecords].some((name) => mentions(value, name));
+export const isPersonalName = (value: string, author: Author): boolean => author.personalNames.isMentionedIn(value);
 
 /**
  * Whether the value of a marker, such as `data-testid`, may differ for other users. Developers often name a marker after
