@@ -39,9 +39,10 @@ function sleep(ms) {
 /** Waits until the server has handled everything that the app has sent, and the app has the responses. */
 const sync = () => app.engage.track("sync");
 
-/** Checks a delivery's state while the app's clock stands still. An ack may commit after the response to `sync`. */
+/** Checks a delivery's state while the app's clock stands still. */
 async function expectState(id, state) {
   await sync();
+  await node.api.awaitCommits(app.user);
   await app.waitForDelivery(state, id);
 }
 

@@ -40,6 +40,13 @@ export class Api {
     return (await this.call("DELETE", `/v1/users/${encodeURIComponent(user)}/engagements/${encodeURIComponent(id)}`)).body;
   }
 
+  /** Waits until the acks that the node already has from a user are committed. A later write cannot overtake them. */
+  async awaitCommits(user) {
+    const body = { barrier: crypto.randomUUID() };
+    const response = await this.call("PATCH", `/v1/users/${encodeURIComponent(user)}/attributes`, { body });
+    if (response.status >= 300) throw new Error(`the write failed with ${response.status}: ${JSON.stringify(response.body)}`);
+  }
+
   /** One delivery with its timeline, or null. */
   async delivery(user, id) {
     const answer = await this.call("GET", `/v1/users/${encodeURIComponent(user)}/engagements/${encodeURIComponent(id)}`);

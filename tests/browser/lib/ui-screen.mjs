@@ -218,6 +218,7 @@ export function setUpScreens(settings) {
     /** Checks a delivery's state once the server has everything that `screen` has sent. Its clock stands still meanwhile. */
     async assertState(screen, title, state) {
       await screen.sync();
+      await live.node.api.awaitCommits(live.user);
       await live.reaches({ state }, title);
     },
   });
