@@ -7,17 +7,17 @@
 //!
 //! The history does not show the order in which the ledger got the reports of two devices. A check therefore applies
 //! only if its events are at least [`MARGIN_US`] apart, and no fault can have delayed them. It looks only at direct
-//! publishes to the active device, and leaves out the IDs that are merged into another, with their engagements.
+//! publishes to the active device, and leaves out the IDs that are merged into another, with their engagements. A link
+//! cannot get a direct publish, so no offer waits for it or moves to it.
 
 mod timeline;
 
 use std::collections::{BTreeMap, HashSet};
 
-use self::timeline::Timeline;
 pub(super) use self::timeline::reports_use;
+use self::timeline::{Timeline, is_link};
 use super::merged::FinalIds;
 use crate::tools::history::Violation;
-use crate::tools::history::connection::Connection;
 use crate::tools::history::facts::{Delivery, Facts};
 use crate::tools::history::record::{Entry, Event, Leave, Publish, Targets};
 
@@ -51,10 +51,6 @@ pub(in crate::tools::history) fn violations(facts: &Facts<'_>) -> Vec<Violation>
     }
     let reporting = users.into_values().filter(|timelines| timelines.iter().any(|timeline| timeline.reports_use));
     reporting.flat_map(|timelines| UserCheck { facts, timelines, merged_engagements: &merged_engagements }.violations()).collect()
-}
-
-fn is_link(facts: &Facts<'_>, connection: &Connection<'_>) -> bool {
-    connection.seen.iter().any(|position| matches!(facts.entries[*position].what, Event::Link { .. }))
 }
 
 /// The connections of one user, in the order of their hellos.
@@ -105,6 +101,9 @@ impl<'f, 'a> UserCheck<'f, 'a> {
         let decided = offer.t.checked_sub(MARGIN_US)?;
         let reported = self.timelines.iter().flat_map(|timeline| timeline.uses.iter().map(move |one| (timeline, one)));
         let (last, last_use) = reported.filter(|(_, one)| one.is_certain && one.reported <= decided).max_by_key(|(_, one)| one.t)?;
+        if last.is_link {
+            return None;
+        }
         let device = last.connection.device;
         let is_rival = |other: &Timeline<'_, '_>| match other.connection.device == device {
             // A later connection replaces this one.
@@ -155,6 +154,7 @@ impl<'f, 'a> UserCheck<'f, 'a> {
             && earlier_device != holder
             && !self.may_be_used(holder, earlier.saturating_sub(RECENT_USE_US + MARGIN_US), deadline);
         let can_move = offer.holder.is_open(offer.t, deadline)
+            && !user_device.is_link
             && user_device.is_visible(used, deadline)
             && self.may_be_offered_until(offer, deadline)
             && self.is_calm(earlier, deadline);

@@ -5,6 +5,7 @@ use crate::tools::history::record::{Event, Fault, Leave, Session, Targets};
 
 const PHONE: Session = 1;
 const LAPTOP: Session = 2;
+const PHONE_AGAIN: Session = 3;
 /// The number of a sample's steps in a second.
 const SECOND: u64 = 100;
 
@@ -22,6 +23,10 @@ fn hide(sample: Sample) -> Sample {
 
 fn use_laptop(sample: Sample) -> Sample {
     sample.then(Event::Used { session: LAPTOP }).then(Event::ReportUse { session: PHONE })
+}
+
+fn moved_to_laptop() -> Sample {
+    hide(on_phone().offer(PHONE, 1)).wait(7 * SECOND).withdraw(PHONE, "moved").offer_number(LAPTOP, 2)
 }
 
 fn breaks_s1(sample: Sample) -> bool {
@@ -55,11 +60,21 @@ fn used_holder_keeps_its_delivery_while_it_is_visible() {
 
 #[test]
 fn unattended_delivery_must_follow_the_next_use() {
-    let moved = || hide(on_phone().offer(PHONE, 1)).wait(7 * SECOND).withdraw(PHONE, "moved").offer_number(LAPTOP, 2);
     let returns = |sample: Sample| sample.then(Event::Visible { session: PHONE, visible: true }).then(Event::Used { session: PHONE });
-    assert!(breaks_s1(returns(moved())));
-    assert!(!breaks_s1(returns(moved()).withdraw(LAPTOP, "moved")));
-    assert!(!breaks_s1(returns(use_laptop(moved())).then(Event::ReportUse { session: LAPTOP })));
+    assert!(breaks_s1(returns(moved_to_laptop())));
+    assert!(!breaks_s1(returns(moved_to_laptop()).withdraw(LAPTOP, "moved")));
+    assert!(!breaks_s1(returns(use_laptop(moved_to_laptop())).then(Event::ReportUse { session: LAPTOP })));
+}
+
+#[test]
+fn direct_publish_neither_waits_for_a_link_nor_moves_to_it() {
+    let link = |session| Event::Link { session, campaign: "nps".to_owned() };
+    assert!(!breaks_s1(on_phone().then(link(PHONE)).offer(LAPTOP, 1)));
+
+    let reconnected = || moved_to_laptop().hello(PHONE_AGAIN).then(Event::Idle { session: PHONE_AGAIN, idle_ms: 50_000 });
+    let use_phone = |sample: Sample| sample.then(Event::Used { session: PHONE_AGAIN });
+    assert!(breaks_s1(use_phone(reconnected())));
+    assert!(!breaks_s1(use_phone(reconnected().then(link(PHONE_AGAIN)))));
 }
 
 #[test]

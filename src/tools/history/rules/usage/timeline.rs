@@ -26,6 +26,8 @@ pub(super) struct VisiblePeriod {
 pub(super) struct Timeline<'f, 'a> {
     pub connection: &'f Connection<'a>,
     pub reports_use: bool,
+    /// A link is offered only its own campaign.
+    pub is_link: bool,
     /// In the order of their reports.
     pub uses: Vec<Use>,
     /// When the client sent `used`.
@@ -42,6 +44,7 @@ impl<'f, 'a> Timeline<'f, 'a> {
         let mut timeline = Timeline {
             connection,
             reports_use: reports_use(facts, connection),
+            is_link: is_link(facts, connection),
             uses: Vec::new(),
             used: Vec::new(),
             asked: Vec::new(),
@@ -88,6 +91,11 @@ impl<'f, 'a> Timeline<'f, 'a> {
     pub fn is_visible(&self, from: u64, to: u64) -> bool {
         self.is_open(from, to) && self.visible.iter().any(|period| period.from <= from && period.until > to)
     }
+}
+
+/// Returns whether the connection's token is a link to a campaign.
+pub(super) fn is_link(facts: &Facts<'_>, connection: &Connection<'_>) -> bool {
+    connection.seen.iter().any(|position| matches!(facts.entries[*position].what, Event::Link { .. }))
 }
 
 /// Returns whether the connection's hello had `idle_ms`.
