@@ -44,6 +44,7 @@ struct Inner {
     population: Population,
     not_before_lead_ms: i64,
     slow_attach_at_ms: Option<u64>,
+    has_small_response_store: bool,
     archives: Archives,
     requests: Requests,
     unfreed: Cell<Option<Vec<String>>>,
@@ -65,6 +66,7 @@ impl Context {
             population: plan.population.clone(),
             not_before_lead_ms: plan.not_before_lead_ms(),
             slow_attach_at_ms: plan.faults.iter().find(|timed| timed.fault.kind() == Kind::SlowAttach).map(|timed| timed.at_ms),
+            has_small_response_store: plan.responses.store_bytes.is_some(),
             archives: Archives::new(plan),
             requests: Requests::new(plan),
             unfreed: Cell::new(None),
@@ -86,6 +88,10 @@ impl Context {
 
     pub fn population(&self) -> &Population {
         &self.0.population
+    }
+
+    pub fn has_small_response_store(&self) -> bool {
+        self.0.has_small_response_store
     }
 
     pub fn archives(&self) -> &Archives {

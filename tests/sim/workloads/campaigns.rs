@@ -125,6 +125,7 @@ impl Workload {
         loop {
             match self.caller.attempt(&request).await {
                 Ok(response) if matches!(response.status, 200 | 201) => return coverage::count(counter),
+                Ok(response) if response.status == 404 && self.may_be_removed(&request) => return coverage::count(counter),
                 Ok(response) if !is_retryable(response.status) => {
                     return self.context.report_violation(describe_rejection(&request, &response));
                 }
@@ -135,6 +136,11 @@ impl Workload {
             }
             sleep_ms(self.rng.random_range(RETRY_DELAY_MS)).await;
         }
+    }
+
+    /// An earlier attempt may have deleted the campaign, and a full response store then removes it immediately.
+    fn may_be_removed(&self, request: &Request) -> bool {
+        request.method == "DELETE" && self.has_unknown_result && self.context.has_small_response_store()
     }
 }
 
