@@ -8,8 +8,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::signal::unix::{SignalKind, signal};
+use tokio::runtime::Handle;
+use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
+use tokio::task::JoinHandle;
 use tracing::{info, warn};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -56,12 +58,21 @@ fn hashes_of<'a>(files: impl IntoIterator<Item = &'a PathBuf>) -> FileHashes {
     files.into_iter().map(|path| (path.clone(), hash(path))).collect()
 }
 
-/// Watches the files until cancelled. `known` holds the hashes of the contents in use.
-pub(super) async fn run(all: Vec<Reloadable>, known: FileHashes, status: watch::Sender<ReloadStatus>) {
-    let mut hang_up = match signal(SignalKind::hangup()) {
-        Ok(hang_up) => hang_up,
-        Err(error) => return warn!(%error, "cannot listen for SIGHUP; files will not be reloaded"),
-    };
+/// Starts a task that watches the files until it is aborted. `known` holds the hashes of the contents in use.
+pub(super) fn spawn(runtime: &Handle, all: Vec<Reloadable>, known: FileHashes, status: watch::Sender<ReloadStatus>) -> JoinHandle<()> {
+    let _context = runtime.enter();
+    // Install the handler before the task starts, which can be late on a busy machine. Until then, SIGHUP terminates
+    // the process.
+    let hang_up = signal(SignalKind::hangup());
+    runtime.spawn(async move {
+        match hang_up {
+            Ok(hang_up) => run(all, known, status, hang_up).await,
+            Err(error) => warn!(%error, "cannot listen for SIGHUP; files will not be reloaded"),
+        }
+    })
+}
+
+async fn run(all: Vec<Reloadable>, known: FileHashes, status: watch::Sender<ReloadStatus>, mut hang_up: Signal) {
     let mut all: Vec<Watched> = all.into_iter().map(|reloadable| Watched::new(reloadable, &known)).collect();
     let mut trigger = ReloadTrigger::IfChanged;
     loop {
@@ -144,7 +155,25 @@ impl Watched {
 mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering};
 
+    use rustix::process;
+
     use super::*;
+
+    #[test]
+    fn sighup_before_the_task_starts_causes_a_reload() {
+        // This runtime starts no task before `block_on`.
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        let (status, mut statuses) = watch::channel(ReloadStatus::default());
+        let unchanged = Reloadable { what: "a secret", files: Vec::new(), read: Box::new(|| Ok(())) };
+        spawn(runtime.handle(), vec![unchanged], FileHashes::new(), status);
+
+        process::kill_process(process::getpid(), process::Signal::HUP).unwrap();
+
+        runtime.block_on(async {
+            let reloaded = statuses.wait_for(|status| status.reload_count > 0);
+            tokio::time::timeout(Duration::from_secs(60), reloaded).await.expect("SIGHUP causes a reload").unwrap();
+        });
+    }
 
     #[tokio::test]
     async fn file_is_reloaded_only_after_a_change() {

@@ -84,7 +84,8 @@ pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>, mo
     let (run, keys) = (wiring::random_edge_id(), LinkKeys::read(&config)?);
     // Finding the cluster may take long, possibly because the secret is outdated, so start reloading now. From here on,
     // SIGHUP no longer terminates the process.
-    let early_reload = resources.threads.spawn(reload::run(link_key_reloaders(&config, &keys), hashes.clone(), watch::Sender::default()));
+    let early_reloaders = link_key_reloaders(&config, &keys);
+    let early_reload = reload::spawn(&resources.threads.handle(), early_reloaders, hashes.clone(), watch::Sender::default());
     let cluster_address = resources.cluster_listener.local_addr().map_err(ServerError::Start)?;
     let home = home(&config)?;
     let has_made_cluster = join_target.is_none() && home.identity().is_none();
@@ -167,7 +168,7 @@ pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>, mo
     reloaders.extend(core.secret_reloader(&config, keys.secret));
     reloaders.extend(keys.tls.map(|tls| link_cert_reloader(&config, tls)));
     early_reload.abort();
-    threads.spawn(reload::run(reloaders, hashes, reload_status));
+    reload::spawn(&threads.handle(), reloaders, hashes, reload_status);
     if let Some(address) = wiring::jwks_source(&config).filter(|_| mode == Mode::Normal) {
         threads.spawn(address.keep_fresh(Arc::clone(&core.edge)));
     }
