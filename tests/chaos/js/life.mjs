@@ -41,6 +41,9 @@ export class Life {
   /** Ends it as the app would. */
   async close() {
     this.isOver = true;
+    // On both transports, close() first releases its deliveries, and emits no `message` event for that. They can move
+    // before the connection ends, so record the end now.
+    this.#ends("closed");
     await this.engage.close();
     // close() may resolve while a stream still waits for its last posts.
     this.kill();
@@ -120,9 +123,11 @@ export class Life {
     if (message.type === "ack") this.#note("ack", { session, key: this.#key(message), step: message.step, data: message.data ?? null, reference: message.ref });
     if (message.type === "dismiss") this.#note("ack", { session, key: this.#key(message), step: null, data: null, reference: message.ref });
     if (message.type === "visible") this.#note("visible", { session, visible: message.visible });
+    if (message.release) this.#note("release", { session });
+    if (message.type === "used") this.#note("used", { session });
   }
 
-  #hello({ device, visible, max_in_flight, open, acks }) {
+  #hello({ device, visible, max_in_flight, open, acks, idle_ms }) {
     // What it was on, it has given up.
     this.#ends("lost");
     const session = (this.#session = this.#history.nextSession());
@@ -131,6 +136,7 @@ export class Life {
     const shown = new Set(this.engage.deliveries.map(nameOf));
     const seen = open.filter((key) => shown.has(nameOf(key)) || this.#offers.get(nameOf(key))?.isRecorded).map((key) => this.#key(key));
     this.#note("hello", { session, user: this.#person.user, device, node, visible, max_in_flight, open: seen, transport: this.engage.state.transport });
+    this.#note("idle", { session, idle_ms });
     const said = new Map(this.#person.said);
     for (const { step, data, ...key } of acks) {
       said.delete(nameOf(key));
@@ -149,6 +155,8 @@ export class Life {
         return message.acks.forEach((answer) => this.#answered(session, { ...answer, ref: undefined }));
       case "caught_up":
         return this.#note("caught_up", { session });
+      case "report_use":
+        return this.#note("report_use", { session });
       case "window":
         return this.#note("window", { session, window: message.window });
       case "offer":
