@@ -15,7 +15,7 @@ import { startPages } from "./lib/ui-site.mjs";
 import { until } from "./lib/wait.mjs";
 
 const CURRENT = "current";
-const SINCE_0_4_0 = ["7caf48e", "5274d2f", "df277f4", "9293ea4"];
+const SINCE_0_4_0 = ["7caf48e", "5274d2f", "df277f4", "9293ea4", "a4dfb19"];
 const RELEASES = ["1f145af", "f9d87e2", "3bbb3be", "db8544f", ...SINCE_0_4_0];
 
 let browser, app, site, node, proxy, protocol, context, faults, user;

@@ -15,6 +15,7 @@ const RELEASES = {
   "0.5.0": "5274d2f",
   "0.6.0": "df277f4",
   "0.7.0": "9293ea4",
+  "0.8.0": "a4dfb19",
 };
 
 /** Launches or edits a survey with one text question per letter, and waits until these pages have it. */
