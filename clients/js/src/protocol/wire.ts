@@ -178,7 +178,7 @@ export type ServerMessage =
 export type ClientMessage = Record<string, unknown> & { readonly type: string };
 
 /** The name of the client, in its hello. */
-export const CLIENT = "engage-js/0.8.0";
+export const CLIENT = "engage-js/0.9.0";
 
 /** Most acks and most open deliveries of a hello, and most messages of a frame. */
 export const KEYS_MAX = 256;
