@@ -1,5 +1,5 @@
 // Takes the manual's screenshots of the console and the survey page:
-// node --experimental-websocket tests/browser/console-screenshots.mjs
+// node tests/browser/console-screenshots.mjs
 // They look best with the font Inter installed.
 
 import { after, before, test } from "node:test";

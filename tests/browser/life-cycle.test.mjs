@@ -20,19 +20,11 @@ before(async () => {
   browser = await openEngine();
 });
 
-async function closeDevice() {
+afterEach(async () => {
   const open = device;
   device = undefined;
   await open?.close();
-}
-
-afterEach(closeDevice);
-
-/** Node.js 20 runs no `afterEach` for a skipped test, and the device's proxy would keep the process alive. */
-async function skipUnrestored(t) {
-  await closeDevice();
-  t.skip(NOT_RESTORED);
-}
+});
 
 after(() => Promise.all([browser?.close(), node?.remove(), site?.close()]));
 
@@ -55,7 +47,7 @@ test("an offline answer on a restored page is sent by the next visit", async (t)
   await device.leave();
   device.setFault("kill");
   // A page that is loaded again has no token, and shows nothing while it is offline.
-  if (!(await goBack())) return skipUnrestored(t);
+  if (!(await goBack())) return t.skip(NOT_RESTORED);
   await answerRest();
   await assertNextVisitSends();
 });
@@ -74,7 +66,7 @@ test("a survey that was finished in a second tab leaves the restored page", asyn
   await device.switchTab();
   await device.page.evaluate(() => probe.track("sync"));
   assert.equal((await device.status()).offers, 0);
-  if (!isRestored) await skipUnrestored(t);
+  if (!isRestored) t.skip(NOT_RESTORED);
 });
 
 test("a second tab takes over the survey and the connection, although a cached page was waiting for it", async () => {

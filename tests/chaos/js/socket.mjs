@@ -1,4 +1,5 @@
-// A WebSocket as the JS client needs one, for Node 20, which has none. Unlike a browser's, it can go away without a word, as a killed process does.
+// A WebSocket for the JS client. Unlike the built-in one, it can drop its connection without a Close frame, as a killed
+// process does.
 
 import { randomBytes } from "node:crypto";
 import { request } from "node:http";

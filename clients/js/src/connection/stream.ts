@@ -1,5 +1,5 @@
 /**
- * Messages over server-sent events, and posts for the other direction: for networks that let no WebSocket through, and for Node 20, which has none.
+ * Messages over server-sent events, and posts for the other direction: for networks that let no WebSocket through.
  *
  * The body of the stream's request is the hello. Posts go one after the other, so that the server hears them in order; what they are answered counts like what the
  * stream says, but says nothing of the stream's life.

@@ -39,7 +39,7 @@ export function openSocket({ WebSocket }: Found, url: string, events: WireEvents
   let cause: string | undefined;
   socket.onclose = ({ code, reason }) => events.closed(closeName(code), reason || cause || "lost");
   socket.onerror = async (event) => {
-    // React Native has the cause in the close event that follows. Node 22 fires none after a failed handshake.
+    // React Native has the cause in the close event that follows. Chromium fires none if a CSP blocks the socket.
     cause = (event as Partial<ErrorEvent> | undefined)?.message;
     await 0;
     socket.onclose?.({ code: 1006, reason: "" });
