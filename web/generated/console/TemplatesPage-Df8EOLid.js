@@ -1,1 +1,0 @@
-import{TemplateGallery as e}from"./TemplateGallery-DXe8KaMu.js";import{Sr as t,ut as n}from"./index-v0oR09tG.js";var r=t();function i(){return r.jsx(n,{title:`New campaign`,description:`Choose a template. You can change everything before you launch it.`,children:r.jsx(e,{})})}export{i as default};

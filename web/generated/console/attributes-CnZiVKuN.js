@@ -1,1 +1,0 @@
-import{An as e,Qn as t,jn as n}from"./index-v0oR09tG.js";var r=t({queryKey:[`attributes`],queryFn:({signal:t})=>n(e.GET(`/v1/attributes`,{signal:t})),staleTime:6e4});export{r as t};

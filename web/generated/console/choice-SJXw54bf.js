@@ -1,1 +1,0 @@
-import{Fn as e,Nn as t,Pn as n,f as r}from"./index-v0oR09tG.js";var i=e=>`${t}record-${e}`,a=({path:t,name:n})=>e(i(t),n);function o(e,t){let a=r(e).filter(e=>e.path===t);return a.find(({name:e})=>e===n(i(t)))??a[0]??null}export{o as n,a as t};

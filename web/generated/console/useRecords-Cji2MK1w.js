@@ -1,1 +1,0 @@
-import{r}from"./rolldown-runtime-BLXQ4ufn.js";import{Cr as t,En as n,f as e,h as i,p as a}from"./index-v0oR09tG.js";var o=r(t(),1);function s(){return o.useSyncExternalStore(i,a),e(n().name)}export{s as t};
