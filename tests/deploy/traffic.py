@@ -17,14 +17,13 @@ import urllib.request
 import uuid
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
-T = TypeVar("T")
 REQUEST_ERRORS = (OSError, http.client.HTTPException)
 OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
-def wait_for(description: str, condition: Callable[[], T], timeout_s: float = 300) -> T:
+def wait_for[T](description: str, condition: Callable[[], T], timeout_s: float = 300) -> T:
     """Returns the condition's first true result. A failed request counts as false."""
     deadline = time.monotonic() + timeout_s
     while True:

@@ -61,7 +61,7 @@ def isolate() -> None:
     run("ip", "address", "add", "192.0.2.254/24", "dev", "guests")
 
 
-def create_machines(scratch: Path, files: Path) -> list["Machine"]:
+def create_machines(scratch: Path, files: Path) -> list[Machine]:
     """Creates a machine for each address, with a copy of `files` in /opt."""
     qemu = scratch / "qemu"
     guest = scratch / "guest"
