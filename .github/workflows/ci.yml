@@ -16,7 +16,7 @@ concurrency:
 
 env:
   # A newer Rust has new warnings, and any warning fails the stage `clippy`. release.yml names the same version.
-  RUSTUP_TOOLCHAIN: "1.95.0"
+  RUSTUP_TOOLCHAIN: "1.100.1"
 
 jobs:
   # Provides the binaries for the upgrade tests. Each is built only if it is not in the cache.
@@ -75,10 +75,10 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       - uses: actions/setup-python@v5
         with:
-          python-version: "3.11"
+          python-version: "3.15"
       - uses: mamba-org/setup-micromamba@v2
         if: matrix.stages == 's3 client'
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt

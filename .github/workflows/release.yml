@@ -13,7 +13,7 @@ permissions:
 
 env:
   # The version with which ci.yml tests the code.
-  RUSTUP_TOOLCHAIN: "1.95.0"
+  RUSTUP_TOOLCHAIN: "1.100.1"
 
 jobs:
   # Includes the upgrade tests.
@@ -64,7 +64,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 22
+          node-version: 26
       - name: Package
         run: |
           mkdir artefacts

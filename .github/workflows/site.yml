@@ -23,6 +23,12 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.15"
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/site
       - uses: actions/upload-pages-artifact@v3
