@@ -26,7 +26,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        commit: ["1f145af", "f9d87e2", "3bbb3be", "db8544f", "7caf48e", "5274d2f", "df277f4", "9293ea4"]
+        commit: ["1f145af", "f9d87e2", "3bbb3be", "db8544f", "7caf48e", "5274d2f", "df277f4", "9293ea4", "a4dfb19"]
     steps:
       - id: cache
         uses: actions/cache@v4
