@@ -29,12 +29,12 @@ jobs:
         commit: ["1f145af", "f9d87e2", "3bbb3be", "db8544f", "7caf48e", "5274d2f", "df277f4", "9293ea4", "a4dfb19"]
     steps:
       - id: cache
-        uses: actions/cache@v4
+        uses: actions/cache@v6
         with:
           path: engage-${{ matrix.commit }}
           key: released-ubuntu-24.04-${{ matrix.commit }}
       - if: steps.cache.outputs.cache-hit != 'true'
-        uses: actions/checkout@v4
+        uses: actions/checkout@v7
         with:
           # Git cannot fetch a commit by its short hash.
           fetch-depth: 0
@@ -46,7 +46,7 @@ jobs:
           git switch --detach ${{ matrix.commit }}
           cargo build --release --locked --bin engage
           strip -o engage-${{ matrix.commit }} target/release/engage
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: released-${{ matrix.commit }}
           path: engage-${{ matrix.commit }}
@@ -70,22 +70,22 @@ jobs:
       # The cache action saves only this folder.
       CARGO_BUILD_BUILD_DIR: ${{ github.workspace }}/target
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
-      - uses: actions/setup-python@v5
+      - uses: actions/setup-python@v7
         with:
           python-version: "3.15"
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         if: matrix.stages == 's3 client'
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - uses: Swatinem/rust-cache@v2
         with:
           key: ${{ matrix.stages }}
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         if: contains(matrix.stages, 'rust')
         with:
           pattern: released-*

@@ -37,7 +37,7 @@ jobs:
           curl --proto '=https' --tlsv1.2 --silent --show-error --fail --output /tmp/rustup.sh https://sh.rustup.rs
           sh /tmp/rustup.sh -y --default-toolchain "$RUSTUP_TOOLCHAIN" --profile minimal --component llvm-tools --no-modify-path
           echo "$HOME/.cargo/bin" >>"$GITHUB_PATH"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Check that the tag names the crate's version
@@ -49,7 +49,7 @@ jobs:
           mkdir artefacts
           packaging/deb "$program" artefacts
           tar -czf "artefacts/engage-${GITHUB_REF_NAME#v}-$(uname -m)-linux.tar.gz" LICENSE README.md -C "$(dirname "$program")" engage
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: package-server-${{ matrix.runner }}
           path: artefacts
@@ -59,10 +59,10 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - name: Package
@@ -72,7 +72,7 @@ jobs:
             (cd "clients/$client" && npm ci && npm pack --pack-destination ../../artefacts)
           done
           helm package packaging/helm/engage --destination artefacts
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: package-clients
           path: artefacts
@@ -85,10 +85,10 @@ jobs:
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: package-server-${{ matrix.runner }}
           path: artefacts/package
@@ -96,7 +96,7 @@ jobs:
       - run: docker build --build-context build=artefacts --tag "engage:$(dpkg --print-architecture)" .
       - run: docker run --rm "engage:$(dpkg --print-architecture)" --version
       - run: docker save --output "$(dpkg --print-architecture).tar" engage
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: image-${{ matrix.runner }}
           path: "*.tar"
@@ -110,7 +110,7 @@ jobs:
     env:
       IMAGE: ${{ vars.IMAGE }}
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           pattern: image-*
           merge-multiple: true
@@ -137,7 +137,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           # Leaves out the binaries of earlier releases, which the tests upload.
           pattern: package-*
