@@ -3,9 +3,11 @@
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import ts from "typescript";
+import * as ts from "typescript/ast";
+import { API } from "typescript/sync";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
+using compiler = new API();
 const TARGET = `${root}docs/api.md`;
 const ENTRIES = [
   { title: "@engage/client", files: ["types.ts", "users/fetch-token.ts"] },
@@ -60,7 +62,8 @@ function entryOf({ title, files }) {
   if (title === "@engage/client") lines.push("### connect", "", "Creates a client. It connects once it has a listener or tracks an event, and reconnects until it is closed.", "", "```ts", "connect(options: Options): Engage", "```", "");
   for (const file of files) {
     const text = readFileSync(`${root}src/${file}`, "utf8");
-    const source = ts.createSourceFile(file, text, ts.ScriptTarget.ES2022, true);
+    using parsed = compiler.createSourceFile(`${root}src/${file}`, text);
+    const source = parsed.sourceFile;
     for (const node of source.statements) {
       const isExported = node.modifiers?.some(({ kind }) => kind === ts.SyntaxKind.ExportKeyword);
       const name = node.name?.text ?? "";

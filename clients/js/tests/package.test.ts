@@ -14,15 +14,15 @@ const root = process.cwd();
 const read = (path: string): string => readFileSync(`${root}/${path}`, "utf8");
 
 /** Typechecks files that import the package by its name, as an app does. */
-function typecheck(folder: string, files: Record<string, string>, options: object): string {
+function typecheck(folder: string, files: Record<string, string>, options: object, compiler = "typescript"): string {
   const where = `${root}/build/${folder}`;
   rmSync(where, { recursive: true, force: true });
   mkdirSync(where, { recursive: true });
   for (const [name, text] of Object.entries(files)) writeFileSync(`${where}/${name}`, text);
   const compilerOptions = { target: "ES2022", strict: true, noEmit: true, skipLibCheck: true, skipDefaultLibCheck: true, jsx: "react-jsx", ...options };
   writeFileSync(`${where}/tsconfig.json`, JSON.stringify({ compilerOptions, include: ["."] }));
-  const { stdout } = spawnSync(process.execPath, [`${root}/node_modules/typescript/bin/tsc`, "-p", where], { encoding: "utf8" });
-  return stdout;
+  const { stdout, stderr } = spawnSync(process.execPath, [`${root}/node_modules/${compiler}/bin/tsc`, "-p", where], { encoding: "utf8" });
+  return stdout + stderr;
 }
 
 test("the client has at most 20 KB gzipped, and the views with the client at most 70 KB", () => {
@@ -134,7 +134,9 @@ test("its types are right for both kinds of modules, with and without a DOM, and
   const dom = { lib: ["ES2022", "DOM"], types: ["react"], skipLibCheck: false };
   const bare = { lib: ["ES2022"], types: ["node", "react"] };
   const kind = { module: "node16", moduleResolution: "node16" };
-  assert.equal(typecheck("types-dom", { "app.mts": app, "app.cts": app, "environment.mts": environment }, { ...kind, ...dom }), "");
+  for (const compiler of ["typescript", "typescript-5"]) {
+    assert.equal(typecheck("types-dom", { "app.mts": app, "app.cts": app, "environment.mts": environment }, { ...kind, ...dom }, compiler), "", compiler);
+  }
   assert.equal(typecheck("types-node", { "app.mts": app, "app.cts": app }, { ...kind, ...bare }), "");
 });
 
@@ -174,7 +176,7 @@ test("older resolvers find the types, too", () => {
   rmSync(`${root}/build/node_modules`, { recursive: true, force: true });
   mkdirSync(`${root}/build/node_modules/@engage`, { recursive: true });
   symlinkSync(root, `${root}/build/node_modules/@engage/client`);
-  assert.equal(typecheck("types-old", { "app.ts": app }, { module: "commonjs", moduleResolution: "node10", preserveSymlinks: true, lib: ["ES2022", "DOM"], types: [] }), "");
+  assert.equal(typecheck("types-old", { "app.ts": app }, { module: "commonjs", moduleResolution: "node10", preserveSymlinks: true, lib: ["ES2022", "DOM"], types: [] }, "typescript-5"), "");
   rmSync(`${root}/build/node_modules`, { recursive: true });
 });
 
@@ -231,7 +233,7 @@ test("a listener that throws harms nobody else, and is reported", () => {
 
 test("the package.json of an install from git says what this one does", () => {
   type Manifest = Record<string, unknown> & { files: string[] };
-  const { files, scripts, devDependencies, ...own } = JSON.parse(read("package.json").replaceAll('"./dist/', '"./clients/js/dist/')) as Manifest;
+  const { files, scripts, devDependencies, "//": _pins, ...own } = JSON.parse(read("package.json").replaceAll('"./dist/', '"./clients/js/dist/')) as Manifest;
   const { scripts: atRoot, ...rest } = JSON.parse(read("../../package.json")) as Manifest;
   assert.deepEqual(rest, { ...own, files: files.map((file) => `clients/js/${file}`) });
   assert.ok(scripts && devDependencies && atRoot);
@@ -308,7 +310,7 @@ test("it can be installed from the git repository, and is all there", () => {
     export const all = [connect, Engage, FakeServer, show] satisfies object[];`;
   const options = { lib: ["ES2022", "DOM"], types: [] };
   assert.equal(typecheck("installed/new", { "app.mts": typed, "app.cts": typed }, { ...options, module: "node16", moduleResolution: "node16" }), "");
-  assert.equal(typecheck("installed/old", { "app.ts": typed }, { ...options, module: "commonjs", moduleResolution: "node10" }), "");
+  assert.equal(typecheck("installed/old", { "app.ts": typed }, { ...options, module: "commonjs", moduleResolution: "node10" }, "typescript-5"), "");
 });
 
 test("docs/api.md is what the types say", () => {

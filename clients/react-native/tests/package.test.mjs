@@ -39,7 +39,7 @@ test("the example and the documented code have correct types, without the DOM's"
   for (const [index, code] of examples.entries()) writeFileSync(`${app}/documented/${index}.tsx`, code);
   const compilerOptions = { strict: true, noEmit: true, skipLibCheck: true, jsx: "react-jsx", lib: ["ES2022"], types: [], module: "esnext", moduleResolution: "bundler", customConditions: ["react-native"] };
   writeFileSync(`${app}/tsconfig.json`, JSON.stringify({ compilerOptions, include: ["App.tsx", "documented"] }));
-  assert.equal(spawnSync(process.execPath, [require.resolve("typescript/bin/tsc"), "-p", app], { encoding: "utf8" }).stdout, "");
+  assert.equal(spawnSync(process.execPath, [`${root}node_modules/typescript/bin/tsc`, "-p", app], { encoding: "utf8" }).stdout, "");
 });
 
 test("the mock has every export, and the documented test passes without native modules", () => {
