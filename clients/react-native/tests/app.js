@@ -12,8 +12,9 @@ import { chromium } from "./chromium-webview.js";
 jest.mock("@react-native-community/netinfo", () => ({ listeners: new Set(), addEventListener: jest.fn() }));
 jest.mock("react-native-safe-area-context", () => ({ SafeAreaInsetsContext: require("react").createContext(null) }));
 
-// Jest's loader cannot load the harness, which consists of ES modules.
-const load = process.getBuiltinModule("node:module").createRequire(__filename);
+// Jest's loader cannot load the harness, which consists of ES modules. Only the `process` outside Jest's sandbox
+// returns the loader of Node.js.
+const load = require("node:vm").runInThisContext("process").getBuiltinModule("node:module").createRequire(__filename);
 const { startFaultProxy } = load("../../../tests/browser/lib/fault-proxy.mjs");
 const { startNode } = load("../../../tests/browser/lib/node.mjs");
 export const { token } = load("../../../tests/browser/lib/tokens.mjs");
