@@ -1,7 +1,7 @@
-# docker build --build-arg ENGAGE_COMMIT="$(git rev-parse --short=12 HEAD)" -t engage:0.8.0 .
+# docker build --build-arg ENGAGE_COMMIT="$(git rev-parse --short=12 HEAD)" -t engage:0.9.0 .
 # The build needs BuildKit. The image contains no secrets and does not start without yours.
 # See docs/operating/install.md.
-FROM rust:1.90-bookworm AS build
+FROM rust:1.100-bookworm AS build
 WORKDIR /engage
 COPY . .
 ARG ENGAGE_COMMIT=unknown
