@@ -114,7 +114,7 @@ spec:
             matchLabels: {app.kubernetes.io/name: engage}
       containers:
         - name: engage
-          image: engage:0.8.0
+          image: engage:0.9.0
           # The same command works for every pod and every start.
           args: ["join", "--expect", "3", "engage-nodes:7401"]
           env:

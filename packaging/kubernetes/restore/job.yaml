@@ -23,7 +23,7 @@ spec:
       containers:
         - name: restore
           # Use the nodes' image.
-          image: engage:0.8.0
+          image: engage:0.9.0
           # Name one backup from the output of `engage backup --list`, or a file in /var/lib/engage.
           args: ["restore", "s3://example-backups/engage/NAME.backup", "--set-aside"]
           envFrom:
