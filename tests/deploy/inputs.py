@@ -9,7 +9,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 CACHE = (ROOT / os.environ.get("CARGO_TARGET_DIR", "target")).resolve() / "deploy"
 # The release from which the tests upgrade.
-RELEASED = "9293ea4"
+RELEASED = "a4dfb19"
 
 
 def current_binary() -> Path:
