@@ -36,6 +36,7 @@ const RECIPES = [
   { section: "Angular", app: "angular", tag: "" },
   { section: "Turbo", app: "turbo", head: MAIN_SCRIPT + NO_PREVIEW, body: SERVER_PAGE },
   { section: "htmx", app: "htmx", body: SERVER_PAGE },
+  { section: "htmx", name: "htmx 2", app: "htmx-2", body: SERVER_PAGE },
 ];
 
 const run = promisify(execFile);
@@ -61,7 +62,7 @@ test("every section of the recipes has a test", () => {
 });
 
 for (const recipe of RECIPES) {
-  test(`${recipe.section} passes the journey with ${recipe.tag === "" ? "start" : "the tag"}`, async (context) => {
+  test(`${recipe.name ?? recipe.section} passes the journey with ${recipe.tag === "" ? "start" : "the tag"}`, async (context) => {
     const { page, faults } = await openApp(context, recipe);
     if (!recipe.loadsPages) {
       page.on("request", (request) => request.isNavigationRequest() && faults.push(`page load: ${request.url()}`));
