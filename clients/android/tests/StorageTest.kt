@@ -4,7 +4,8 @@ import org.junit.Assert.assertEquals
 import org.junit.Assert.assertFalse
 import org.junit.Test
 import java.io.File
-import java.security.Permission
+import java.net.InetAddress
+import java.nio.file.Files
 import java.util.concurrent.CompletableFuture
 
 class StorageTest : Phone() {
@@ -108,27 +109,26 @@ class StorageTest : Phone() {
     }
 
     @Test
-    @Suppress("DEPRECATION", "removal")
     fun `the main thread uses neither the app's files nor the network`() {
-        val main = Thread.currentThread()
         val folder = application.dataDir.path
-        val used = mutableListOf<String>()
-        val watcher = object : SecurityManager() {
-            override fun checkPermission(permission: Permission) {
-                val isWatched = permission is java.net.SocketPermission || permission.name.startsWith(folder)
-                if (isWatched && Thread.currentThread() === main) used.add(permission.name)
-            }
-        }
-        System.setSecurityManager(watcher)
-        try {
+        val used = IoWatcher.record(folder) {
             startWithDraft()
             engage.track("checkout")
             sendDraft()
             engage.setUser(null)
-            File(folder, "probe").exists()
-        } finally {
-            System.setSecurityManager(null)
         }
-        assertEquals(listOf("$folder/probe"), used)
+        assertEquals(emptySet<String>(), used)
+    }
+
+    @Test
+    fun `the watcher reports each kind of access`() {
+        val folder = application.dataDir.path
+        val used = IoWatcher.record(folder) {
+            File(folder, "checked").exists()
+            File(folder, "written").writeText("")
+            Files.deleteIfExists(File(folder, "deleted").toPath())
+            InetAddress.getByName("127.0.0.1")
+        }
+        assertEquals(setOf("$folder/checked", "$folder/written", "$folder/deleted", "java.net.InetAddress"), used)
     }
 }
