@@ -10,9 +10,11 @@ from pathlib import Path
 from zipfile import ZipFile
 
 API_LEVEL = 35
+# Android 15 has the API of Java 17. ct.sym names each release with one digit in base 36.
+JAVA_17 = "H"
 ANDROID_ENTRIES = ("android/", "org/json/", "org/xmlpull/", "AndroidManifest.xml", "resources.arsc")
 
-# The defaults of AGP 8.13 and 9.0.
+# The defaults of AGP 8.13 and 9.1.
 BUILD_TOOLS_VERSIONS = (35, 36)
 BUILD_TOOLS = ("aapt", "aapt2", "aidl", "dexdump", "llvm-rs-cc", "bcc_compat", "split-select", "zipalign",
                "lld-bin/lld", "renderscript/include", "renderscript/clang-include", "aarch64-linux-android-ld",
@@ -35,10 +37,12 @@ PACKAGE_XML = """\
 
 
 def add_jdk_classes(jar: ZipFile, jdk: Path, module: str) -> None:
-    with ZipFile(jdk / "jmods" / f"{module}.jmod") as jmod:
-        for name in jmod.namelist():
-            if name.startswith(("classes/java/", "classes/javax/")):
-                jar.writestr(name.removeprefix("classes/"), jmod.read(name))
+    """Adds the module's API in Java 17. ct.sym stores it for `javac --release`, as RELEASES/MODULE/CLASS.sig."""
+    with ZipFile(jdk / "lib/ct.sym") as signatures:
+        for name in signatures.namelist():
+            releases, _, path = name.partition("/")
+            if JAVA_17 in releases and path.startswith((f"{module}/java/", f"{module}/javax/")) and path.endswith(".sig"):
+                jar.writestr(path.removeprefix(f"{module}/").removesuffix(".sig") + ".class", signatures.read(name))
 
 
 def create_platform(sdk: Path, android_all: Path, jdk: Path) -> None:
