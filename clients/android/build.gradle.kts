@@ -8,6 +8,7 @@ if (!hasBuiltInKotlin) pluginManager.apply("org.jetbrains.kotlin.android")
 
 android {
     namespace = "engage.android"
+    // A higher level here, or newer bytecode below, would make every app raise its own.
     compileSdk = 35
     defaultConfig {
         minSdk = 26
