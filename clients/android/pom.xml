@@ -10,7 +10,7 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- The bytecode level of build.gradle.kts, which apps need. -->
     <maven.compiler.release>17</maven.compiler.release>
-    <kotlin.version>2.2.21</kotlin.version>
+    <kotlin.version>2.5.0</kotlin.version>
     <kotlin.compiler.daemon>false</kotlin.compiler.daemon>
     <byte-buddy.version>1.18.18</byte-buddy.version>
   </properties>

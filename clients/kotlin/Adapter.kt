@@ -52,7 +52,7 @@ fun main(args: Array<String>) {
     if (!isBasic) extensions += listOf("notices", "quotas", "deferral")
     var client: EngageClient? = null
     var adapter = Adapter("")
-    for (line in generateSequence(::readLine)) {
+    for (line in generateSequence(::readlnOrNull)) {
         val command = JSONObject(line)
         val name = command.getString("command")
         if (name == "sign_in") {

@@ -211,7 +211,7 @@ internal class Session(
         usage.isReportDue = false
         linkSchemes = message.optJSONArray("link_schemes") ?: JSONArray()
         val responses = listOf("acks", "dismissals").flatMap { message.optJSONArray(it).itemsOf<JSONObject>() }
-        responses.zip(helloEntries) { response, entry -> applyResponse(response.put("ref", entry["ref"])) }
+        for ((response, entry) in responses.zip(helloEntries)) applyResponse(response.put("ref", entry["ref"]))
         outbox.entries.forEach(connection::send)
         deferrals.resendAll()
         events.resendAll()

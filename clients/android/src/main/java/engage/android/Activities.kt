@@ -43,14 +43,15 @@ internal class Activities(private val onInput: (Input) -> Unit, private val onCh
     }
 
     override fun onActivityResumed(activity: Activity) {
-        inputCallbacks.getOrPut(activity) {
-            InputCallback.install(activity.window, { onInput(Input.KEY) }, { onInput(Input.TAP) })
+        if (activity !in inputCallbacks) {
+            val callback = InputCallback.install(activity.window, { onInput(Input.KEY) }, { onInput(Input.TAP) })
+            inputCallbacks[activity] = callback
         }
         // An Activity with a dialog's theme is too small for a view, which stays behind it.
         if (!activity.window.isFloating) {
             latest = activity
             resumed.add(activity)
-            windowListeners.getOrPut(activity) { WindowListener(activity) }
+            if (activity !in windowListeners) windowListeners[activity] = WindowListener(activity)
         }
         onActivityStarted(activity)
     }
