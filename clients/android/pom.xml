@@ -22,7 +22,8 @@
     <dependency><groupId>net.bytebuddy</groupId><artifactId>byte-buddy</artifactId><version>${byte-buddy.version}</version><scope>test</scope></dependency>
     <dependency><groupId>net.bytebuddy</groupId><artifactId>byte-buddy-agent</artifactId><version>${byte-buddy.version}</version><scope>test</scope></dependency>
     <dependency><groupId>org.robolectric</groupId><artifactId>robolectric</artifactId><version>4.19</version><scope>test</scope></dependency>
-    <dependency><groupId>org.robolectric</groupId><artifactId>android-all</artifactId><version>15-robolectric-12650502</version><scope>provided</scope></dependency>
+    <!-- Android 15 is the compileSdk of build.gradle.kts. -->
+    <dependency><groupId>org.robolectric</groupId><artifactId>android-all</artifactId><version>15-robolectric-14663667-2</version><scope>provided</scope></dependency>
   </dependencies>
 
   <!-- Robolectric needs two AndroidX libraries from here. Listing Central first keeps all other requests there. -->
