@@ -29,4 +29,5 @@ tasks.withType<org.jetbrains.kotlin.gradle.tasks.KotlinCompile>().configureEach 
     exclude("Adapter.kt")
 }
 
-dependencies { implementation("com.squareup.okhttp3:okhttp:4.12.0") }
+// OkHttp 5.5 requires every app to compile against SDK platform 37.
+dependencies { implementation("com.squareup.okhttp3:okhttp:4.12.1") }
