@@ -113,7 +113,8 @@
       <plugin>
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>animal-sniffer-maven-plugin</artifactId>
-        <version>1.24</version>
+        <!-- The dependencies of 1.30.0 do not resolve. -->
+        <version>1.29.1</version>
         <executions><execution><phase>process-classes</phase><goals><goal>check</goal></goals></execution></executions>
         <configuration>
           <signature><groupId>net.sf.androidscents.signature</groupId><artifactId>android-api-level-26</artifactId><version>8.0.0_r2</version></signature>
