@@ -782,6 +782,94 @@ def imports(node: Node) -> Publisher:
     return to
 
 
+def usage(node: Node) -> Publisher:
+    """Rule version 13: devices that report use, a settled revision, withheld event values and an undone import."""
+    # A restart would disconnect the devices, so this node takes its snapshots while they are connected.
+    node.settings["cluster.snapshot_interval"] = "1s"
+    node.start()
+    to = Publisher(node)
+    questions = [{"id": "nps", "type": "rating", "score": "nps", "title": "Recommend?"}, {"id": "why", "type": "text", "title": "Why?"}]
+    survey = {"payload": {"kind": "survey", "questions": questions}}
+
+    def write(method: str, path: str, body: Any) -> None:
+        response = node.call(method, path, body)
+        assert response.status < 300, response.text
+
+    def enrol(user: str, id: str) -> None:
+        write("PATCH", f"/v1/users/{user}/attributes", {"plan": id})
+        to.published[user] = {}
+
+    def answer(user: str, id: str, step: int, data: dict[str, Any] | None) -> None:
+        phone = Screen(node, user, "phone")
+        phone.ack(id, step, data=data)
+        phone.close()
+
+    def settle_revision(user: str) -> None:
+        to.publish(user, "export", window=LONGEST, revision=2)
+        answer(user, "export", 1, None)
+
+    def withhold_event_values(suffix: str) -> None:
+        """Only the response of `answering` has the event's value."""
+        for user, step, data in ((f"answering-{suffix}", 1, {"nps": 7}), (f"looking-{suffix}", 0, None)):
+            enrol(user, "ticket")
+            write("POST", f"/v1/users/{user}/events", {"event": "closed", "properties": {"agent": f"Zoë of {user}"}})
+            answer(user, "ticket", step, data)
+
+    def undo_import(user: str) -> None:
+        """The user has seen the delivery that the import withdraws. The undo reopens the campaign."""
+        enrol(user, "nps")
+        answer(user, "nps", 0, None)
+        write("POST", "/v1/campaigns/nps/finished", {"users": [user]})
+        write("POST", "/v1/campaigns/nps/finished", {"users": [user], "undo": True})
+        answer(user, "nps", 1, {"nps": 10})
+
+    def release_delivery(user: str) -> list[Device]:
+        """The phone releases a half-finished flow, which moves to the unattended laptop. Both stay connected."""
+        to.publish(user, "flow", window=LONGEST, steps=3)
+        phone = Device.hello(node, user, "phone", idle_ms=0)
+        offer = phone.hear_until("offer")[-1]
+        confirm = phone.ask({"type": "ack", "id": "flow", "window": offer["window"], "step": 1, "data": {"q1": user}})
+        assert confirm["type"] == "confirm", confirm
+        laptop = Device.hello(node, user, "laptop", idle_ms=60_000)
+        laptop.hear_until("caught_up")
+        phone.say({"type": "visible", "visible": False, "release": True})
+        laptop.hear_until("offer")
+        return [phone, laptop]
+
+    def report_use(user: str) -> list[Device]:
+        """The user returns to the laptop, while the phone keeps its flow. Both stay connected."""
+        to.publish(user, "flow", window=LONGEST, steps=3)
+        phone = Device.hello(node, user, "phone", idle_ms=0)
+        phone.hear_until("offer")
+        laptop = Device.hello(node, user, "laptop", idle_ms=60_000)
+        laptop.hear_until("report_use")
+        laptop.say({"type": "used"})
+        phone.hear_until("report_use")
+        return [phone, laptop]
+
+    def fill(suffix: str) -> list[Device]:
+        settle_revision(f"revised-{suffix}")
+        withhold_event_values(suffix)
+        undo_import(f"undone-{suffix}")
+        return release_delivery(f"releasing-{suffix}") + report_use(f"returning-{suffix}")
+
+    put_campaign(node, "nps", engagement={**survey, "window": "90d"}, audience={"match": {"plan": "nps"}})
+    put_campaign(node, "ticket", engagement=survey, audience={"match": {"plan": "ticket"}}, trigger={"event": "closed"}, record=["$event.agent"])
+    connected = fill("in-snapshot")
+    # The API does not report how much of the log a snapshot covers.
+    time.sleep(4)
+    assert len(list(node.data_dir.glob("snapshots/*/snapshot"))) == 3
+    node.kill()
+    del node.settings["cluster.snapshot_interval"]
+    node.start()
+    connected += fill("in-log")
+    node.kill()
+    for device in connected:
+        device.socket.close()
+    to.reads = ["/v1/campaigns/nps/responses", "/v1/campaigns/ticket/responses", "/v1/campaigns/ticket/summary?by=$event.agent"]
+    return to
+
+
 class Sample:
     """What is made of one sample: its folder here, and one for the nodes that make it."""
 
@@ -904,6 +992,7 @@ LATER: dict[str, tuple[str, Callable[[Sample], None]]] = {
     "deletions": ("5274d2f", lambda sample: one_node(sample, sample.node(FEW_SHARDS), deletions)),
     "topics": ("df277f4", lambda sample: one_node(sample, sample.node(FEW_SHARDS), topics)),
     "imports": ("9293ea4", lambda sample: one_node(sample, sample.node(FEW_SHARDS), imports)),
+    "usage": ("a4dfb19", lambda sample: one_node(sample, sample.node(FEW_SHARDS), usage)),
 }
 
 SAMPLES: dict[str, Callable[[Sample], None]] = {

@@ -15,7 +15,7 @@ const NODES: usize = 3;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn drafts_are_saved_and_launched_while_an_older_node_owns_shard_0() {
-    for commit in ["3bbb3be", "db8544f", "7caf48e", "5274d2f", "df277f4", "9293ea4"] {
+    for commit in ["3bbb3be", "db8544f", "7caf48e", "5274d2f", "df277f4", "9293ea4", "a4dfb19"] {
         let released = binary::released(commit);
         let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();
         let mut cluster = Cluster::start(Plan::of(NODES).on_hosts(installations.iter().map(Installation::host).collect())).await;

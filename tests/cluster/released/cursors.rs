@@ -54,6 +54,12 @@ async fn cursors_of_9293ea4_survive_an_upgrade() {
     cursors_survive_an_upgrade("9293ea4").await;
 }
 
+#[tokio::test]
+#[ignore = "slow"]
+async fn cursors_of_a4dfb19_survive_an_upgrade() {
+    cursors_survive_an_upgrade("a4dfb19").await;
+}
+
 async fn cursors_survive_an_upgrade(commit: &str) {
     let released = binary::released(commit);
     let mut node = UpgradableNode::start(&released).await;

@@ -71,8 +71,14 @@ async fn requests_recorded_from_df277f4_get_the_same_responses() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn requests_recorded_from_9293ea4_get_the_same_responses() {
     replay("9293ea4/recording/program.jsonl").await;
+}
+
+#[tokio::test]
+async fn requests_recorded_from_a4dfb19_get_the_same_responses() {
+    replay("a4dfb19/recording/program.jsonl").await;
 }
 
 #[tokio::test]
@@ -106,8 +112,14 @@ async fn rollover_recorded_from_df277f4_gets_the_same_messages() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rollover_recorded_from_9293ea4_gets_the_same_messages() {
     replay("9293ea4/recording/rollover.jsonl").await;
+}
+
+#[tokio::test]
+async fn rollover_recorded_from_a4dfb19_gets_the_same_messages() {
+    replay("a4dfb19/recording/rollover.jsonl").await;
 }
 
 async fn replay(name: &str) {

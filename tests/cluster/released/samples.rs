@@ -1,5 +1,8 @@
 //! This build opens data directories and backups from released versions, and returns the same results as they did.
 //!
+//! A data directory is checked as it opens, after the switch to the newest rules, and after two more restarts. The
+//! first of those replays the switch from the log, and the second reads snapshots in the newest format.
+//!
 //! Deliveries expire, so each node runs with its clock set to a fixed time after its sample was written.
 
 use std::cell::RefCell;
@@ -24,6 +27,9 @@ use crate::support::{DEADLINE, faketime, token, wait};
 
 /// The number of log lines printed when a test fails.
 const LOG_LINES: usize = 40;
+
+/// The number of erased users after which every shard must have had one.
+const SWITCH_ERASURES_MAX: usize = 500;
 
 /// A sample is valid for a year, and is opened this long before the end of that year.
 const VALID_FOR_S: u64 = 335 * 86_400;
@@ -137,6 +143,15 @@ async fn data_directories_of_9293ea4_open() {
     }
 }
 
+#[tokio::test]
+#[ignore = "slow"]
+async fn data_directories_of_a4dfb19_open() {
+    let earlier = ["log-only", "log-and-snapshot", "states", "campaigns", "targeting", "experiments", "requests", "deletions", "topics"];
+    for name in earlier.into_iter().chain(["imports", "usage"]) {
+        Sample::of(&format!("a4dfb19/{name}")).assert_opens().await;
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn cluster_of_1f145af_resumes() {
@@ -185,6 +200,12 @@ async fn cluster_of_9293ea4_resumes() {
     resume_cluster(Sample::of("9293ea4/three-nodes")).await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn cluster_of_a4dfb19_resumes() {
+    resume_cluster(Sample::of("a4dfb19/three-nodes")).await;
+}
+
 async fn resume_cluster(sample: Sample) {
     let plan = sample.settings().fold(Plan::of(1).on_hosts(vec![sample.host(); 3]), |plan, (key, value)| plan.with(key, value));
     // The first node's data is replaced with the sample below.
@@ -201,7 +222,16 @@ async fn resume_cluster(sample: Sample) {
     cluster.join_via(0, &[1], &[]);
     cluster.until_healthy().await;
     // The first node was furthest behind.
-    sample.assert_content_at(&cluster.member(0).address()).await;
+    let address = cluster.member(0).address();
+    sample.assert_reads_at(&address).await;
+    sample.switch_rules_at(&address).await;
+    sample.assert_reads_at(&address).await;
+    for index in 0..3 {
+        cluster.stop(index).await;
+        cluster.restart(index).await;
+        cluster.until_healthy().await;
+    }
+    sample.assert_content_at(&address).await;
 }
 
 #[tokio::test]
@@ -252,6 +282,12 @@ async fn backup_of_9293ea4_is_restored() {
     restore_backup(Sample::of("9293ea4/backup")).await;
 }
 
+#[tokio::test]
+#[ignore = "slow"]
+async fn backup_of_a4dfb19_is_restored() {
+    restore_backup(Sample::of("a4dfb19/backup")).await;
+}
+
 async fn restore_backup(sample: Sample) {
     let mut node = SampleNode::new(&sample, Settings::new());
     let (file, data_dir) = (sample.folder.join("backup.engage"), node.0.data_dir());
@@ -261,7 +297,7 @@ async fn restore_backup(sample: Sample) {
     environment.extend(clock.iter().map(|(name, value)| (name.as_str(), value.as_str())));
     run(&["restore", file.to_str().expect("a UTF-8 path")], &environment).succeeds();
     node.start().await;
-    sample.assert_content_at(&node.0.address()).await;
+    sample.assert_survives_switch_and_restarts(&mut node).await;
 }
 
 /// A folder of released data, and the results expected from it.
@@ -302,26 +338,82 @@ impl Sample {
         folder
     }
 
-    /// Starts a node with the sample's data and stored secrets, and checks its content.
-    async fn assert_opens(&self) {
+    /// Starts a node with the sample's data and stored secrets.
+    async fn open(&self) -> SampleNode {
         let bare = Settings::new().without("auth.jwt_secret").without("auth.api_keys").without("cluster.shards");
         let mut node = SampleNode::new(self, bare);
         node.0.replace_disk(self.unpack("n1").path());
         node.start().await;
-        self.assert_content_at(&node.0.address()).await;
+        node
     }
 
-    /// Asserts that the API and devices see all of the sample's content.
-    async fn assert_content_at(&self, address: &Address) {
-        let api = Api::at(address, Some(text(&self.expected, "admin_key")));
+    /// Opens two copies, because the devices that check the offers change the data.
+    async fn assert_opens(&self) {
+        let as_opened = async { self.assert_content_at(&self.open().await.0.address()).await };
+        let after_switch = async { self.assert_survives_switch_and_restarts(&mut self.open().await).await };
+        tokio::join!(as_opened, after_switch);
+    }
+
+    async fn assert_survives_switch_and_restarts(&self, node: &mut SampleNode) {
+        let address = node.0.address();
+        self.assert_reads_at(&address).await;
+        self.switch_rules_at(&address).await;
+        self.assert_reads_at(&address).await;
+        let cluster = self.admin_at(&address).get("/v1/cluster").await.ok(200);
+        node.restart_and_take_snapshots(list(&cluster, "shards").len()).await;
+        self.assert_reads_at(&address).await;
+        node.0.kill();
+        node.start().await;
+        self.assert_content_at(&address).await;
+    }
+
+    fn admin_at(&self, address: &Address) -> Api {
+        Api::at(address, Some(text(&self.expected, "admin_key")))
+    }
+
+    /// Switches every shard to the newest rules. Erasing an unknown user does that, and changes only the audit log.
+    async fn switch_rules_at(&self, address: &Address) {
+        let api = self.admin_at(address);
+        for number in 0..SWITCH_ERASURES_MAX {
+            let formats = api.get("/v1/cluster/formats").await.ok(200);
+            if formats["pending_shards"] == 0 && formats["unknown_shards"] == 0 {
+                return;
+            }
+            assert_eq!(api.delete(&format!("/v1/users/unknown-{number}")).await.status, 204);
+        }
+        panic!("{SWITCH_ERASURES_MAX} erasures did not switch every shard");
+    }
+
+    /// Asserts that reads return the sample's content. This changes nothing, so it can be repeated.
+    async fn assert_reads_at(&self, address: &Address) {
+        let api = self.admin_at(address);
         for user in list(&self.expected, "users") {
             until_leases_end(&api, text(user, "user")).await;
         }
-        for (path, lines) in self.expected["reads"].as_object().into_iter().flatten() {
-            assert_eq!(Placeholders::default().difference(&json!(api.get(path).await.lines()), lines), None, "{path}");
+        for (path, recorded) in self.expected["reads"].as_object().into_iter().flatten() {
+            let mut lines = api.get(path).await.lines();
+            if path == "/v1/audit" {
+                self.remove_new_audit_entries(&mut lines[0]);
+            }
+            assert_eq!(Placeholders::default().difference(&json!(lines), recorded), None, "{}: {path}", self.folder.display());
         }
         for user in list(&self.expected, "users") {
             assert_user_unchanged(&api, user).await;
+        }
+    }
+
+    /// Removes the entries of the erasures that caused the switch.
+    fn remove_new_audit_entries(&self, page: &mut Value) {
+        let entries = page["entries"].as_array_mut().expect("a page has entries");
+        entries.retain(|entry| entry["at"].as_u64().expect("an entry has a time") < self.opened_at_s() * 1000);
+    }
+
+    /// Asserts that the API, publishers and devices see all of the sample's content.
+    async fn assert_content_at(&self, address: &Address) {
+        self.assert_reads_at(address).await;
+        let api = self.admin_at(address);
+        for user in list(&self.expected, "users") {
+            assert_publishes_are_duplicates(&api, user).await;
             self.assert_open_offers(address, user).await;
         }
         // Check these last, because the devices above affect them.
@@ -356,7 +448,7 @@ async fn until_leases_end(api: &Api, user: &str) {
     wait::until_with_deadline(DEADLINE, poll, || format!("the leases of {user} end")).await;
 }
 
-/// Asserts that a user's deliveries and outcomes are unchanged, and that a repeated publish is a duplicate.
+/// Asserts that a user's deliveries and outcomes are unchanged.
 async fn assert_user_unchanged(api: &Api, user: &Value) {
     let name = text(user, "user");
     let difference = RefCell::new(None);
@@ -377,6 +469,10 @@ async fn assert_user_unchanged(api: &Api, user: &Value) {
         format!("{name} matches the sample{}", difference.borrow().as_deref().unwrap_or_default())
     })
     .await;
+}
+
+async fn assert_publishes_are_duplicates(api: &Api, user: &Value) {
+    let name = text(user, "user");
     for again in list(user, "again") {
         let response = api.publish(name, &again["engagement"]).await.ok(200);
         assert_eq!(
@@ -400,6 +496,18 @@ impl SampleNode {
     async fn start(&mut self) {
         self.0.start(&["serve"]);
         wait::until("the node is ready", || ready(self.0.is_ready_now().then_some(()))).await;
+    }
+
+    /// Kills and restarts the node, and waits until it has written a new snapshot of every shard.
+    async fn restart_and_take_snapshots(&mut self, shard_count: usize) {
+        self.0.kill();
+        let folder = self.0.data_dir().join("snapshots");
+        let read_snapshot = |shard: usize| std::fs::read(folder.join(shard.to_string()).join("snapshot")).ok();
+        let earlier: Vec<Option<Vec<u8>>> = (0..shard_count).map(read_snapshot).collect();
+        self.0.set("cluster.snapshot_interval", "1s");
+        self.start().await;
+        let are_all_new = || (0..shard_count).all(|shard| read_snapshot(shard) != earlier[shard]);
+        wait::until("every shard has a new snapshot", || ready(are_all_new().then_some(()))).await;
     }
 }
 

@@ -55,6 +55,12 @@ async fn upgrade_from_9293ea4_and_rollback_keep_all_guarantees() {
     upgrade_and_roll_back("9293ea4").await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn upgrade_from_a4dfb19_and_rollback_keep_all_guarantees() {
+    upgrade_and_roll_back("a4dfb19").await;
+}
+
 async fn upgrade_and_roll_back(commit: &str) {
     let released = binary::released(commit);
     let current = binary::current();
