@@ -31,27 +31,36 @@ macro_rules! shared {
 
 shared!(
     /// The default limits.
-    common, settings());
+    common,
+    settings()
+);
 shared!(
     /// A lease short enough to wait for, low connection and message limits, and a list of allowed origins.
-    strict, settings()
+    strict,
+    settings()
         .with("cluster.lease", &format!("{MARGIN_MS}ms"))
         .with("limits.connections_per_user", "3")
         .with("limits.messages_per_second", "1")
-        .with("http.allowed_origins", "https://app.example,https://shop.example:8443"));
+        .with("http.allowed_origins", "https://app.example,https://shop.example:8443")
+);
 shared!(
     /// A replay buffer of three deliveries or 32 KiB that rejects publishes when it is full.
-    small_buffer, settings().with("buffer.max_deliveries", "3").with("buffer.max_bytes", "32KiB"));
+    small_buffer,
+    settings().with("buffer.max_deliveries", "3").with("buffer.max_bytes", "32KiB")
+);
 shared!(
     /// A replay buffer of three deliveries or 32 KiB that drops the oldest delivery when it is full.
-    small_buffer_drop_oldest, settings()
-        .with("buffer.max_deliveries", "3")
-        .with("buffer.max_bytes", "32KiB")
-        .with("buffer.overflow", "drop_oldest"));
+    small_buffer_drop_oldest,
+    settings().with("buffer.max_deliveries", "3").with("buffer.max_bytes", "32KiB").with("buffer.overflow", "drop_oldest")
+);
 shared!(
     /// One shard that keeps about a thousand outcomes.
-    short_feed, settings().with("cluster.shards", "1").with("limits.outcomes_per_shard", "1024"));
+    short_feed,
+    settings().with("cluster.shards", "1").with("limits.outcomes_per_shard", "1024")
+);
 shared!(
     /// A heartbeat short enough to wait for. A client has one heartbeat to respond to a ping. A silent client ignores
     /// the Close frame too, so it is removed only after the close timeout.
-    short_heartbeat, settings().with("limits.heartbeat", &format!("{MARGIN_MS}ms")).with("limits.close_timeout", "200ms"));
+    short_heartbeat,
+    settings().with("limits.heartbeat", &format!("{MARGIN_MS}ms")).with("limits.close_timeout", "200ms")
+);

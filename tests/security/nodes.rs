@@ -32,17 +32,23 @@ pub const PUBLIC_ORIGIN: &str = "https://engage.example";
 
 shared!(
     /// Default limits, and two allowed origins.
-    common, settings().with("http.allowed_origins", &format!("{ORIGIN},{ORIGIN_WITH_PORT}")));
+    common,
+    settings().with("http.allowed_origins", &format!("{ORIGIN},{ORIGIN_WITH_PORT}"))
+);
 shared!(
     /// Low limits per user, connection and request. The rate is so low that even a stalled client exceeds it.
-    low_limits, settings()
+    low_limits,
+    settings()
         .with("limits.connections_per_user", "2")
         .with("limits.messages_per_second", "1")
         .with("limits.close_timeout", "60s")
-        .with("limits.max_bulk_body", "64KiB"));
+        .with("limits.max_bulk_body", "64KiB")
+);
 shared!(
     /// Visitors are enabled, and one origin is allowed.
-    with_visitors, settings()
+    with_visitors,
+    settings()
         .with("visitors.enabled", "true")
         .with("http.allowed_origins", ORIGIN)
-        .with("http.public_url", &format!("{PUBLIC_ORIGIN}/surveys/")));
+        .with("http.public_url", &format!("{PUBLIC_ORIGIN}/surveys/"))
+);

@@ -117,10 +117,14 @@ macro_rules! text_id {
 
 text_id!(
     /// Identifies a user.
-    UserId, 128);
+    UserId,
+    128
+);
 text_id!(
     /// Identifies one installation of a client app. The client generates and stores it.
-    DeviceId, 64);
+    DeviceId,
+    64
+);
 
 const VISITOR_PREFIX: &str = "visitor-";
 
@@ -158,31 +162,45 @@ impl DeviceId {
 
 text_id!(
     /// The publisher's ID for an engagement.
-    EngagementId, 128);
+    EngagementId,
+    128
+);
 
 text_id!(
     /// The name of a reader of the outcome feed.
-    ReaderName, 64);
+    ReaderName,
+    64
+);
 
 text_id!(
     /// The key of a note.
-    NoteName, 64);
+    NoteName,
+    64
+);
 
 text_id!(
     /// The name of a group of engagements that a user sees one at a time.
-    GroupName, 64);
+    GroupName,
+    64
+);
 
 text_id!(
     /// The name of an event, such as `checkout`.
-    EventName, 128);
+    EventName,
+    128
+);
 
 text_id!(
     /// The sender's ID for one event.
-    EventId, 128);
+    EventId,
+    128
+);
 
 text_id!(
     /// The publisher's ID for one variant of a campaign.
-    VariantId, 64);
+    VariantId,
+    64
+);
 
 /// Identifies a window. It is never reused for a user.
 ///
