@@ -142,8 +142,9 @@ fn explain(error: &figment::Error, figment: &Figment, origins: &Origins) -> Prob
 /// Returns the allowed values of an enum key, or an empty slice for other keys. serde lists the variants only in an
 /// unknown-variant error, so this provokes one.
 fn variants_of(key: &str) -> &'static [&'static str] {
-    match Figment::from((key, "")).extract::<Config>() {
-        Err(figment::Error { kind: ErrorKind::UnknownVariant(_, variants), .. }) => variants,
+    let error = Figment::from((key, "")).extract::<Config>().err();
+    match error.as_ref().map(|error| &error.kind) {
+        Some(ErrorKind::UnknownVariant(_, variants)) => variants,
         _ => &[],
     }
 }
