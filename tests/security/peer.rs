@@ -1,7 +1,7 @@
 //! A fake peer for the cluster port, which can also send invalid data. It implements the link protocol from its
 //! description, independently of the node's code.
 
-use hmac::{Hmac, Mac as _};
+use hmac::{Hmac, KeyInit as _, Mac as _};
 use serde::Serialize;
 use sha2::Sha256;
 

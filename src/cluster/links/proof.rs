@@ -1,7 +1,7 @@
 //! Proves knowledge of the cluster secret without revealing it. A proof is an HMAC-SHA256 over the prover's role and
 //! the handshake transcript, which includes a nonce from each side. It cannot be reflected or replayed.
 
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit as _, Mac};
 use sha2::Sha256;
 
 use super::config::{Key, LinkSecret};

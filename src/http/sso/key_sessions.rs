@@ -8,6 +8,7 @@ use std::time::Duration;
 use actix_web::http::header::{HeaderMap, SET_COOKIE};
 use actix_web::{HttpRequest, HttpResponse, web};
 use arc_swap::ArcSwap;
+use data_encoding::HEXLOWER;
 use reqwest::Url;
 use sha2::{Digest as _, Sha256};
 
@@ -35,7 +36,7 @@ impl KeySessions {
     /// Returns `None` if the node has no cluster secret.
     pub(crate) fn new(config: &Config, cluster_id: &str, peers: Arc<dyn Peers>) -> Option<KeySessions> {
         let secrets = super::cluster_secrets(config);
-        let cookie = format!("engage_key_{:.16x}", Sha256::digest(cluster_id));
+        let cookie = format!("engage_key_{}", HEXLOWER.encode(&Sha256::digest(cluster_id)[..8]));
         (!secrets.is_empty()).then(|| KeySessions { signer: ArcSwap::from_pointee(signer(&secrets)), cookie, peers })
     }
 

@@ -1,5 +1,6 @@
 //! Derives a person's name and role from the provider's claims.
 
+use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
@@ -59,12 +60,13 @@ impl Account {
         if let Some(email) = self.verified_email.clone().filter(|email| email.len() <= KEY_MAX_BYTES) {
             return email;
         }
-        let (hash, by_subject) = (Sha256::digest(&self.subject), format!("sso:{}", self.subject));
+        let hash = HEXLOWER.encode(&Sha256::digest(&self.subject));
+        let by_subject = format!("sso:{}", self.subject);
         match &self.claimed_email {
-            Some(email) => format!("sso:{hash:.10x}:{email}").chars().take(KEY_MAX_BYTES).collect(),
+            Some(email) => format!("sso:{hash:.10}:{email}").chars().take(KEY_MAX_BYTES).collect(),
             // A subject may be an unverified address.
             None if by_subject.len() <= KEY_MAX_BYTES && !self.subject.contains('@') => by_subject,
-            None => format!("sso:{hash:.32x}"),
+            None => format!("sso:{hash:.32}"),
         }
     }
 }
@@ -150,5 +152,13 @@ mod tests {
             claims["sub"] = json!("1");
             assert_eq!(Person::new(&Account::from_claims(&claims, groups_claim).unwrap(), &roles).role(&roles), expected, "{claims}");
         }
+    }
+
+    /// The audit log and the list of sign-outs store these names.
+    #[test]
+    fn unverified_name_has_the_start_of_the_subject_hash() {
+        let name = |claims: Value| Account::from_claims(&claims, "groups").unwrap().name();
+        assert_eq!(name(serde_json::json!({"sub": "ann@example.com"})), "sso:71d4f55f72fa128dfb468a1a3901507c");
+        assert_eq!(name(serde_json::json!({"sub": "ann@example.com", "upn": "a@b.example"})), "sso:71d4f55f72:a@b.example");
     }
 }

@@ -10,6 +10,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use data_encoding::HEXLOWER;
 use serde::de::{SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer as _};
 use serde_json::value::RawValue;
@@ -530,7 +531,7 @@ fn user_id(field: &'static str, raw: Option<&RawValue>) -> Result<Option<UserId>
 /// Converts a message ID to an event ID. An ID that is too long or contains control characters is replaced by its hash.
 fn event_id(message_id: &str) -> EventId {
     EventId::parse(message_id)
-        .or_else(|_| EventId::parse(&format!("{:x}", Sha256::digest(message_id))))
+        .or_else(|_| EventId::parse(&HEXLOWER.encode(&Sha256::digest(message_id))))
         .expect("64 hexadecimal digits are a valid ID")
 }
 
@@ -657,7 +658,7 @@ mod tests {
     #[test]
     fn long_message_ids_stay_distinct() {
         let long = |end: &str| event_id(&format!("{}{end}", "x".repeat(128)));
-        assert_eq!(long("a").as_str(), long("a").as_str());
+        assert_eq!(long("a").as_str(), "431bad0bf3e352a6d9d28ce1f4346e471fa40a325035b331721d2a1730052c4a", "ledgers store this ID");
         assert_ne!(long("a").as_str(), long("b").as_str());
         assert_eq!(event_id("node-next-1").as_str(), "node-next-1");
     }
