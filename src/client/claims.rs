@@ -63,9 +63,9 @@ impl Claims {
     /// Signs the claims with HS256 and returns the token.
     ///
     /// # Errors
-    /// Returns any error from `jsonwebtoken`. None is expected, because the claims always serialize.
+    /// Fails if `secret` is empty.
     pub fn sign(&self, secret: &str) -> Result<String, jsonwebtoken::errors::Error> {
-        encode(&Header::new(Algorithm::HS256), self, &EncodingKey::from_secret(secret.as_bytes()))
+        encode(&Header::new(Algorithm::HS256), self, &EncodingKey::from_secret(secret.as_bytes())?)
     }
 
     /// Like [`Claims::sign`], for a server whose `auth.tags_claim` is `tags_claim`.
@@ -77,7 +77,7 @@ impl Claims {
         if !self.tags.is_empty() {
             claims[tags_claim] = serde_json::to_value(&self.tags)?;
         }
-        encode(&Header::new(Algorithm::HS256), &claims, &EncodingKey::from_secret(secret.as_bytes()))
+        encode(&Header::new(Algorithm::HS256), &claims, &EncodingKey::from_secret(secret.as_bytes())?)
     }
 }
 

@@ -133,8 +133,8 @@ impl Key {
     }
 
     fn sign(&self, payload: &Payload<'_>) -> String {
-        jsonwebtoken::encode(&self.header, payload, &EncodingKey::from_secret(&self.signing))
-            .expect("plain claims can be signed with a secret")
+        let key = EncodingKey::from_secret(&self.signing).expect("a derived key is not empty");
+        jsonwebtoken::encode(&self.header, payload, &key).expect("plain claims can be signed with a secret")
     }
 }
 

@@ -258,5 +258,5 @@ async fn hello(url: &str, token: &str) -> Client {
 fn token(secret: &str, user: &str) -> String {
     use jsonwebtoken::{EncodingKey, Header, encode};
     let claims = json!({ "sub": user, "exp": clock::wall_ms() / 1_000 + 3_600 });
-    encode(&Header::default(), &claims, &EncodingKey::from_secret(secret.as_bytes())).unwrap()
+    encode(&Header::default(), &claims, &EncodingKey::from_secret(secret.as_bytes()).unwrap()).unwrap()
 }

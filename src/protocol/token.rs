@@ -219,7 +219,8 @@ impl Verifier {
         if secret.len() < SECRET_MIN_BYTES {
             return Err(KeyError::ShortSecret);
         }
-        Ok(Verifier::all(vec![Key::new(DecodingKey::from_secret(secret), Algorithm::HS256)]))
+        let key = DecodingKey::from_secret(secret).expect("the secret is not empty");
+        Ok(Verifier::all(vec![Key::new(key, Algorithm::HS256)]))
     }
 
     fn all(keys: Vec<Key>) -> Verifier {
@@ -429,7 +430,7 @@ pub fn mint_hs256(secret: &[u8], user: &UserId, device: Option<&DeviceId>, expir
         return Err(KeyError::ShortSecret);
     }
     let claims = MintedClaims { sub: user.as_str(), device: device.map(DeviceId::as_str), exp: expires_at_s };
-    let key = EncodingKey::from_secret(secret);
+    let key = EncodingKey::from_secret(secret).expect("the secret is not empty");
     Ok(jsonwebtoken::encode(&Header::new(Algorithm::HS256), &claims, &key).expect("plain claims can be signed with a secret"))
 }
 

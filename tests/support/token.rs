@@ -31,7 +31,8 @@ pub fn token_expiring_in(user: &str, seconds: i64) -> String {
 
 /// Signs any claims with an HMAC algorithm.
 pub fn signed(claims: &Value, algorithm: Algorithm, secret: &str) -> String {
-    jsonwebtoken::encode(&Header::new(algorithm), claims, &EncodingKey::from_secret(secret.as_bytes())).expect("claims can be signed")
+    jsonwebtoken::encode(&Header::new(algorithm), claims, &EncodingKey::from_secret(secret.as_bytes()).expect("the secret is not empty"))
+        .expect("claims can be signed")
 }
 
 /// Returns a token with `"alg": "none"` and no signature.

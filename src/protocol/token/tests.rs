@@ -76,7 +76,7 @@ fn signed(algorithm: Algorithm, key: &EncodingKey, claims: &Value) -> String {
 }
 
 fn verify(claims: &Value) -> Result<Claims, TokenError> {
-    Verifier::from_secret(SECRET).unwrap().verify(&signed(Algorithm::HS256, &EncodingKey::from_secret(SECRET), claims), NOW_MS)
+    Verifier::from_secret(SECRET).unwrap().verify(&signed(Algorithm::HS256, &EncodingKey::from_secret(SECRET).unwrap(), claims), NOW_MS)
 }
 
 fn raw_token(header: &Value, claims: &Value, signature: &str) -> String {
@@ -170,7 +170,7 @@ fn rejected_claim_is_named_with_its_cause() {
     ] {
         let mut claims = json!({"sub": "u1", "exp": NOW_S + 60, "iss": "idp", "aud": "app"});
         claims[claim] = value;
-        let error = verifier.verify(&signed(Algorithm::HS256, &EncodingKey::from_secret(SECRET), &claims), NOW_MS).unwrap_err();
+        let error = verifier.verify(&signed(Algorithm::HS256, &EncodingKey::from_secret(SECRET).unwrap(), &claims), NOW_MS).unwrap_err();
         assert!(error.to_string().contains(cause), "{claims}: {error}");
     }
     assert_eq!(verify(&json!("u1")), Err(TokenError::Claims));
@@ -188,7 +188,7 @@ fn tags_are_read_from_the_configured_claim_only() {
     const CLAIM: &str = "https://app.example/tags";
     let verifier = Verifier::from_secret(SECRET).unwrap().by(Rules { tags_claim: Some(CLAIM.into()), ..Rules::default() });
     let claims = json!({"sub": "u1", "exp": NOW_S + 60, "tags": ["unrelated"], CLAIM: {"plan": "pro"}});
-    let verified = verifier.verify(&signed(Algorithm::HS256, &EncodingKey::from_secret(SECRET), &claims), NOW_MS).unwrap();
+    let verified = verifier.verify(&signed(Algorithm::HS256, &EncodingKey::from_secret(SECRET).unwrap(), &claims), NOW_MS).unwrap();
     assert_eq!(verified.tags.values("plan").collect::<Vec<_>>(), ["pro"]);
 }
 
@@ -197,7 +197,7 @@ fn provider_metadata_never_rejects_the_token() {
     let verifier = Verifier::from_secret(SECRET).unwrap().by(Rules { tags_claim: Some("app_metadata".into()), ..Rules::default() });
     let tags = |metadata: Value| {
         let claims = json!({"sub": "u1", "exp": NOW_S + 60, "app_metadata": metadata});
-        verifier.verify(&signed(Algorithm::HS256, &EncodingKey::from_secret(SECRET), &claims), NOW_MS).unwrap().tags
+        verifier.verify(&signed(Algorithm::HS256, &EncodingKey::from_secret(SECRET).unwrap(), &claims), NOW_MS).unwrap().tags
     };
     assert_eq!(
         tags(json!({"plan": "pro", "billing": {"seats": 5, "card": {"valid": true}, "coupon": null}})),
@@ -225,7 +225,7 @@ fn token_requires_sub_and_exp() {
 #[test]
 fn forged_token_is_rejected() {
     let verifier = Verifier::from_secret(SECRET).unwrap();
-    let other = EncodingKey::from_secret(b"another secret of the same length");
+    let other = EncodingKey::from_secret(b"another secret of the same length").unwrap();
     assert_eq!(verifier.verify(&signed(Algorithm::HS256, &other, &good()), NOW_MS), Err(TokenError::Invalid));
     let token = mint_hs256(SECRET, &user(), None, NOW_S + 60).unwrap();
     let (head, signature) = token.rsplit_once('.').unwrap();
@@ -246,11 +246,11 @@ fn token_cannot_choose_algorithm() {
     for algorithm in ["none", "None", "NONE", "HS257"] {
         assert_eq!(secret.verify(&raw_token(&json!({"alg": algorithm, "typ": "JWT"}), &good(), ""), NOW_MS), Err(TokenError::Malformed));
     }
-    let key = EncodingKey::from_secret(SECRET);
+    let key = EncodingKey::from_secret(SECRET).unwrap();
     assert_eq!(secret.verify(&signed(Algorithm::HS512, &key, &good()), NOW_MS), Err(TokenError::Algorithm(Algorithm::HS512)));
     // Algorithm confusion: the public key used as an HMAC secret.
     for public in [RSA_PUBLIC, EC_PUBLIC, ED_PUBLIC] {
-        let confused = signed(Algorithm::HS256, &EncodingKey::from_secret(public.as_bytes()), &good());
+        let confused = signed(Algorithm::HS256, &EncodingKey::from_secret(public.as_bytes()).unwrap(), &good());
         assert_eq!(Verifier::from_public_pem(public).unwrap().verify(&confused, NOW_MS), Err(TokenError::Algorithm(Algorithm::HS256)));
     }
     let rsa = EncodingKey::from_rsa_pem(RSA_PRIVATE.as_bytes()).unwrap();
@@ -307,7 +307,7 @@ fn jwks_key_is_selected_by_kid() {
     assert!(with_zeros.verify(&token(Algorithm::RS256, &rsa, Some("r")), NOW_MS).is_ok());
     assert!(verifier.verify(&token(Algorithm::ES256, &ec, Some("e")), NOW_MS).is_ok());
     assert!(verifier.verify(&token(Algorithm::EdDSA, &ed, Some("d")), NOW_MS).is_ok());
-    let secret = EncodingKey::from_secret(SECRET);
+    let secret = EncodingKey::from_secret(SECRET).unwrap();
     let rejected = [
         (token(Algorithm::RS256, &rsa, None), TokenError::UnknownKey),
         (token(Algorithm::RS256, &rsa, Some("e")), TokenError::Algorithm(Algorithm::RS256)),

@@ -241,6 +241,6 @@ impl Drop for Socket {
 /// Returns a user token that is valid for the whole run.
 pub fn token(user: &str) -> String {
     let claims = json!({"sub": user, "exp": TOKEN_EXPIRES_S});
-    let key = EncodingKey::from_secret(JWT_SECRET.as_bytes());
+    let key = EncodingKey::from_secret(JWT_SECRET.as_bytes()).expect("the secret is not empty");
     jsonwebtoken::encode(&Header::new(Algorithm::HS256), &claims, &key).expect("failed to sign a token")
 }
