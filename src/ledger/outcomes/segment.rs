@@ -87,7 +87,7 @@ impl Segment {
             users: hashes(outcomes, first_bits),
             users_apart: hashes(outcomes, last_bits),
             visitors: VisitorShare::default(),
-            packed: lz4_flex::compress_prepend_size(&columns.into_bytes()).into(),
+            packed: lz4_flex::block::compress_prepend_size(&columns.into_bytes()).into(),
             is_in_memory: true,
         }
     }
@@ -134,7 +134,7 @@ impl Segment {
     /// Decodes the outcomes. Returns `None` if the segment is corrupt.
     pub fn unpack(&self) -> Option<Vec<Outcome>> {
         let (size, _) = lz4_flex::block::uncompressed_size(&self.packed).ok().filter(|(size, _)| *size <= UNPACKED_BYTES_MAX)?;
-        let bytes = Bytes::from(lz4_flex::decompress_size_prepended(&self.packed).ok().filter(|bytes| bytes.len() == size)?);
+        let bytes = Bytes::from(lz4_flex::block::decompress_size_prepended(&self.packed).ok().filter(|bytes| bytes.len() == size)?);
         let mut reader = ColumnReader::new(&bytes)?;
         (0..self.count).map(|_| reader.take()).collect()
     }

@@ -165,7 +165,7 @@ impl ColdUsers {
             due: cold_users.iter().filter_map(|cold_user| cold_user.due).min(),
             // The output buffer is sized for incompressible input, and mimalloc does not free the unused part of a block
             // that shrinks by less than half. A copy has the exact size.
-            packed: Bytes::copy_from_slice(&lz4_flex::compress_prepend_size(&bytes)),
+            packed: Bytes::copy_from_slice(&lz4_flex::block::compress_prepend_size(&bytes)),
             tail: Box::default(),
             tail_count: 0,
         }
@@ -206,7 +206,7 @@ impl ColdUsers {
     }
 
     fn unpack(&self) -> Bytes {
-        let mut bytes = lz4_flex::decompress_size_prepended(&self.packed).expect("invariant: the chunk is valid LZ4");
+        let mut bytes = lz4_flex::block::decompress_size_prepended(&self.packed).expect("invariant: the chunk is valid LZ4");
         bytes.extend_from_slice(&self.tail);
         bytes.into()
     }

@@ -79,7 +79,7 @@ fn sorted_paths(folder: &Path) -> Vec<PathBuf> {
 }
 
 fn read(path: &Path) -> Vec<Sequence> {
-    postcard::from_bytes(&lz4_flex::decompress_size_prepended(&fs::read(path).unwrap()).unwrap()).unwrap()
+    postcard::from_bytes(&lz4_flex::block::decompress_size_prepended(&fs::read(path).unwrap()).unwrap()).unwrap()
 }
 
 /// Fails with the difference in the shortest sequence, which is the easiest to debug.

@@ -95,5 +95,5 @@ pub(super) fn save(name: &str) {
     }));
     assert!(!sequences.is_empty(), "no commands were captured");
     let mut file = File::create_new(path).expect("a recording must have a new name");
-    file.write_all(&lz4_flex::compress_prepend_size(&postcard::to_allocvec(&sequences).unwrap())).unwrap();
+    file.write_all(&lz4_flex::block::compress_prepend_size(&postcard::to_allocvec(&sequences).unwrap())).unwrap();
 }
