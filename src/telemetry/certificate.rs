@@ -15,7 +15,8 @@ pub(crate) struct Validity {
 impl Validity {
     /// Returns `None` if parsing fails. TLS may still accept such a certificate.
     pub(crate) fn of(certificate: &[u8]) -> Option<Validity> {
-        let period = Certificate::from_der(certificate).ok()?.tbs_certificate.validity;
+        let parsed = Certificate::from_der(certificate).ok()?;
+        let period = parsed.tbs_certificate().validity();
         Some(Validity { starts_at: period.not_before.to_unix_duration().as_secs(), ends_at: period.not_after.to_unix_duration().as_secs() })
     }
 
@@ -28,7 +29,7 @@ impl Validity {
 }
 
 fn is_root(certificate: &[u8]) -> bool {
-    Certificate::from_der(certificate).is_ok_and(|parsed| parsed.tbs_certificate.subject == parsed.tbs_certificate.issuer)
+    Certificate::from_der(certificate).is_ok_and(|parsed| parsed.tbs_certificate().subject() == parsed.tbs_certificate().issuer())
 }
 
 /// Records the earliest expiry time in `chain`. `kind` identifies the listener that presents it.
