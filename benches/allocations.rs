@@ -227,9 +227,9 @@ fn log() {
     let [mut written, mut read_publish, mut read_ack] = [(); 3].map(|()| Mean::default());
     for number in 0..USERS {
         let command = publish(number);
-        let bytes = written.measure(|| postcard::to_allocvec(&command).expect("a command encodes"));
+        let bytes = written.measure(|| postcard::to_vec(&command).expect("a command encodes"));
         read_publish.measure(|| postcard::from_bytes::<Command>(&bytes).expect("the command decodes"));
-        let bytes = postcard::to_allocvec(&ack(number, WindowId::next(WindowId::default(), LedgerTime(1)))).expect("a command encodes");
+        let bytes = postcard::to_vec(&ack(number, WindowId::next(WindowId::default(), LedgerTime(1)))).expect("a command encodes");
         read_ack.measure(|| postcard::from_bytes::<Command>(&bytes).expect("the command decodes"));
     }
     written.report("log: publish written", 5.0);

@@ -67,7 +67,7 @@ impl From<ExportError> for Rejection {
 }
 
 pub(super) fn encode(message: &impl Serialize) -> Bytes {
-    Bytes::from(postcard::to_stdvec(message).expect("encoding plain data into a vector cannot fail"))
+    Bytes::from(postcard::to_vec(message).expect("encoding plain data into a vector cannot fail"))
 }
 
 /// A running export of a local shard.

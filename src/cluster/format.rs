@@ -34,7 +34,8 @@ pub(super) fn is_extended(bytes: &[u8]) -> bool {
 }
 
 fn encode_as<T: Serialize>(version: u8, message: &T) -> Bytes {
-    let bytes = postcard::to_extend(message, vec![version]).expect("encoding plain data into a vector cannot fail");
+    let mut bytes = vec![version];
+    postcard::to_extend(message, &mut bytes).expect("encoding plain data into a vector cannot fail");
     Bytes::from(bytes)
 }
 

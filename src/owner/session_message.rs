@@ -38,7 +38,9 @@ pub enum DecodeError {
 impl SessionMessage {
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        postcard::to_extend(self, vec![VERSION]).expect("invariant: session messages are serializable")
+        let mut bytes = vec![VERSION];
+        postcard::to_extend(self, &mut bytes).expect("invariant: session messages are serializable");
+        bytes
     }
 
     /// Decodes the output of [`SessionMessage::encode`].

@@ -256,14 +256,14 @@ mod tests {
     fn hello_without_extension_is_accepted() {
         let hello = Hello { role: Role::Member, to: NodeId(1), from: identity("n1"), nonce: [7; 32] };
         let earlier = Hello { from: Identity { extension: HelloExtension::default(), ..hello.from }, ..hello };
-        let bytes = postcard::to_stdvec(&hello).unwrap();
+        let bytes = postcard::to_vec(&hello).unwrap();
         assert_eq!(Hello::read(&bytes), Ok(earlier));
     }
 
     #[test]
     fn hello_without_history_check_is_accepted() {
         let mut hello = Hello { role: Role::Member, to: NodeId(1), from: identity("n1"), nonce: [7; 32] };
-        let bytes = postcard::to_stdvec(&(hello, 7_u64, u64::MAX, "10.0.0.1:7401", "")).unwrap();
+        let bytes = postcard::to_vec(&(hello, 7_u64, u64::MAX, "10.0.0.1:7401", "")).unwrap();
         hello.from.extension.history_check = None;
         assert_eq!(Hello::read(&bytes), Ok(hello));
     }
@@ -307,7 +307,7 @@ mod tests {
     #[test]
     fn names_with_control_characters_are_rejected() {
         let forged = Hello { role: Role::Member, to: NodeId(1), from: identity("n1\nn2"), nonce: [0; 32] };
-        let bytes = postcard::to_stdvec(&forged).unwrap();
+        let bytes = postcard::to_vec(&forged).unwrap();
         assert_eq!(Hello::read(&bytes), Err(LinkRejection::Broken));
     }
 }

@@ -91,8 +91,10 @@ impl Participations {
 
 impl FromIterator<Participation> for Participations {
     fn from_iter<I: IntoIterator<Item = Participation>>(all: I) -> Participations {
-        let append = |bytes, one: Participation| postcard::to_extend(&one, bytes).expect("ledger types always serialize");
-        let bytes: Vec<u8> = all.into_iter().fold(Vec::new(), append);
+        let mut bytes = Vec::new();
+        for participation in all {
+            postcard::to_extend(&participation, &mut bytes).expect("ledger types always serialize");
+        }
         Participations((!bytes.is_empty()).then(|| Box::new(Packed(bytes.as_slice().into()))))
     }
 }

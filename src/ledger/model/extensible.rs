@@ -375,19 +375,19 @@ mod tests {
 
     #[test]
     fn default_fields_keep_the_original_form() {
-        let released = postcard::to_stdvec(&(Released { name: "a".to_owned(), size: 7 }, 9_u8)).unwrap();
-        assert_eq!(postcard::to_stdvec(&(now(None), 9_u8)).unwrap(), released);
+        let released = postcard::to_vec(&(Released { name: "a".to_owned(), size: 7 }, 9_u8)).unwrap();
+        assert_eq!(postcard::to_vec(&(now(None), 9_u8)).unwrap(), released);
         assert_eq!(postcard::from_bytes::<(Now, u8)>(&released), Ok((now(None), 9)));
     }
 
     #[test]
     fn version_reads_older_form_and_rejects_newer() {
-        let bytes = postcard::to_stdvec(&(now(Some("red")), 9_u8)).unwrap();
+        let bytes = postcard::to_vec(&(now(Some("red")), 9_u8)).unwrap();
         assert_eq!(postcard::from_bytes::<(Now, u8)>(&bytes), Ok((now(Some("red")), 9)));
         let later = Later { name: "a".to_owned(), size: 7, colour: Some("red".to_owned()), weight: 0 };
-        assert_eq!(postcard::to_stdvec(&(&later, 9_u8)).unwrap(), bytes, "a default newest field keeps the previous form");
+        assert_eq!(postcard::to_vec(&(&later, 9_u8)).unwrap(), bytes, "a default newest field keeps the previous form");
         assert_eq!(postcard::from_bytes::<(Later, u8)>(&bytes), Ok((later, 9)));
-        let later = postcard::to_stdvec(&Later { name: "a".to_owned(), size: 7, colour: None, weight: 3 }).unwrap();
+        let later = postcard::to_vec(&Later { name: "a".to_owned(), size: 7, colour: None, weight: 3 }).unwrap();
         assert!(postcard::from_bytes::<Now>(&later).is_err());
         for length in 0..bytes.len() {
             assert!(postcard::from_bytes::<(Now, u8)>(&bytes[..length]).is_err());

@@ -77,7 +77,7 @@ mod tests {
         assert_eq!(Repeats::extract(&mut commands[..3]), None);
         let repeats = Repeats::extract(&mut commands).unwrap();
         assert_eq!(commands[3..], [publish("c", ""), publish("b", "")]);
-        assert_eq!(postcard::to_stdvec(&repeats).unwrap(), [2, 0, 3, 2, 4], "the encoding is stored in logs");
+        assert_eq!(postcard::to_vec(&repeats).unwrap(), [2, 0, 3, 2, 4], "the encoding is stored in logs");
         repeats.restore(&mut commands).unwrap();
         assert_eq!(commands, whole);
     }

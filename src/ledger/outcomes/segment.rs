@@ -444,7 +444,7 @@ mod tests {
         // With 64 shards, the users of one shard share the top 6 bits of their hashes.
         let mut users = (0..).map(|number| UserId::parse(&format!("user-{number}")).unwrap()).filter(|user| first_bits(user) >> 10 == 17);
         let outcomes: Vec<Outcome> = users.by_ref().take(1_024).map(|user| Outcome { user, ..outcome(1) }).collect();
-        let written = postcard::to_allocvec(&Segment::of(&outcomes)).unwrap();
+        let written = postcard::to_vec(&Segment::of(&outcomes)).unwrap();
         let segment = postcard::from_bytes::<Segment>(&written).unwrap().checked().unwrap();
         assert_eq!(segment, Segment::of(&outcomes));
         let false_positives = users.take(1_000).filter(|user| segment.may_contain(user)).count();

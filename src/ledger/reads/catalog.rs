@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use postcard::ser_flavors::Size;
 use serde::{Deserialize, Serialize};
 
 use crate::ledger::campaign::registry::{CampaignView, StoredCampaign};
@@ -49,7 +48,7 @@ impl Ledger {
         while bytes < PAGE_BYTES
             && let Some(view) = included.next().map(StoredCampaign::brief_view)
         {
-            bytes += postcard::serialize_with_flavor(&view, Size::default()).unwrap_or(PAGE_BYTES);
+            bytes += postcard::serialized_size(&view).unwrap_or(PAGE_BYTES);
             views.push(view);
         }
         DefinitionPage { views, has_more: included.next().is_some() }

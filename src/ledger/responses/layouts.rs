@@ -162,7 +162,7 @@ impl Layouts {
     }
 
     fn is_too_large(&self) -> bool {
-        !postcard::to_stdvec(&self.distinct).is_ok_and(|encoded| encoded.len() <= LAYOUTS_MAX_BYTES)
+        !postcard::to_vec(&self.distinct).is_ok_and(|encoded| encoded.len() <= LAYOUTS_MAX_BYTES)
     }
 }
 

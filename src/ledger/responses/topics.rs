@@ -141,7 +141,7 @@ fn keywords_match_words() {
     ] {
         let topic = |name: &str, matches_words| Topic { name: name.to_owned(), keywords: vec![keyword.to_owned()], matches_words };
         let topics = Topics::try_from(vec![topic("anywhere", false), topic("words", true)]).expect("valid topics");
-        let topics: Topics = postcard::from_bytes(&postcard::to_extend(&topics, Vec::new()).expect("encodes")).expect("decodes");
+        let topics: Topics = postcard::from_bytes(&postcard::to_vec(&topics).expect("encodes")).expect("decodes");
         hits.iter().for_each(|text| assert_eq!(topics.find_in(&[(*text).to_owned()]), ["anywhere", "words"], "{text}"));
         misses.iter().for_each(|text| assert_eq!(topics.find_in(&[(*text).to_owned()]), ["anywhere"], "{text}"));
     }

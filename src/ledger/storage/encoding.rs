@@ -52,6 +52,7 @@ pub(super) fn encode(value: &impl Serialize) -> Vec<u8> {
     append(value, Vec::with_capacity(256))
 }
 
-pub(super) fn append(value: &impl Serialize, bytes: Vec<u8>) -> Vec<u8> {
-    postcard::to_extend(value, bytes).expect("ledger types always serialize")
+pub(super) fn append(value: &impl Serialize, mut bytes: Vec<u8>) -> Vec<u8> {
+    postcard::to_extend(value, &mut bytes).expect("ledger types always serialize");
+    bytes
 }

@@ -231,15 +231,16 @@ fn user_entry(known: &KnownUser<'_>, version: Version) -> Vec<u8> {
 }
 
 /// Decodes a [`DecodedUserExtension`] in the given snapshot format and returns the remaining bytes.
-fn read_newer(bytes: &[u8], format: u16) -> postcard::Result<(DecodedUserExtension, &[u8])> {
+fn read_newer(bytes: &[u8], format: u16) -> Option<(DecodedUserExtension, &[u8])> {
     if format >= format_of(Version::EXPERIMENTS) {
-        return postcard::take_from_bytes(bytes);
+        return postcard::take_from_bytes(bytes).ok();
     }
-    let ((reset_in, evaluated_change, profile), rest) = postcard::take_from_bytes(bytes)?;
+    let ((reset_in, evaluated_change, profile), rest) = postcard::take_from_bytes(bytes).ok()?;
     let is_extended = format >= format_of(Version::EXTENDED_USER_SNAPSHOT);
-    let ((tags_issued_at, next_repeat_at), rest) = if is_extended { postcard::take_from_bytes(rest)? } else { (Default::default(), rest) };
-    let (targeting, rest) = if format >= format_of(Version::TARGETING) { postcard::take_from_bytes(rest)? } else { (None, rest) };
-    Ok(((reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at, targeting, Participations::default()), rest))
+    let ((tags_issued_at, next_repeat_at), rest) =
+        if is_extended { postcard::take_from_bytes(rest).ok()? } else { (Default::default(), rest) };
+    let (targeting, rest) = if format >= format_of(Version::TARGETING) { postcard::take_from_bytes(rest).ok()? } else { (None, rest) };
+    Some(((reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at, targeting, Participations::default()), rest))
 }
 
 fn format_of(version: Version) -> u16 {
@@ -394,11 +395,11 @@ impl Restore {
                 self.experiments_left -= 1;
                 rest = left;
             } else if self.users_left > 0 {
-                let damaged = |_| SnapshotError::Damaged("cannot decode a user");
-                let ((id, mut user), mut left): ((UserId, User), _) = postcard::take_from_bytes(rest).map_err(damaged)?;
+                let damaged = || SnapshotError::Damaged("cannot decode a user");
+                let ((id, mut user), mut left): ((UserId, User), _) = postcard::take_from_bytes(rest).map_err(|_| damaged())?;
                 if self.format > RELEASED_FORMAT {
                     let newer: DecodedUserExtension;
-                    (newer, left) = read_newer(left, self.format).map_err(damaged)?;
+                    (newer, left) = read_newer(left, self.format).ok_or_else(damaged)?;
                     user.take_newer(newer);
                 }
                 self.take_user(&id, user);

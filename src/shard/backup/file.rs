@@ -59,7 +59,7 @@ impl<W: Write> Writer<W> {
         out.write_all(&MAGIC)?;
         out.write_all(&VERSION.to_le_bytes())?;
         let mut writer = Writer { out, all: Xxh3::new() };
-        writer.piece(&postcard::to_stdvec(header).map_err(io::Error::other)?)?;
+        writer.piece(&postcard::to_vec(header).map_err(io::Error::other)?)?;
         Ok(writer)
     }
 

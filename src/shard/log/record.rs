@@ -38,7 +38,7 @@ pub fn encode<T: Serialize>(key: &[u8], value: &T) -> Vec<u8> {
 fn encode_as<T: Serialize>(version: u8, key: &[u8], value: &T) -> Vec<u8> {
     let mut record = Vec::with_capacity(USUAL_BYTES);
     record.resize(HEAD_BYTES, 0);
-    let mut record = postcard::to_extend(value, record).expect("log records serialize with postcard");
+    postcard::to_extend(value, &mut record).expect("log records serialize with postcard");
     seal(version, key, &mut record);
     record
 }

@@ -208,8 +208,9 @@ fn head(group: ShardId, kind: Kind, capacity_bytes: usize) -> BytesMut {
 
 /// Encodes a request.
 pub fn encode_request(group: ShardId, kind: Kind, message: &impl Serialize) -> Bytes {
-    let body: Vec<u8> = head(group, kind, USUAL_BYTES).into();
-    Bytes::from(postcard::to_extend(message, body).expect("Raft messages serialize with postcard"))
+    let mut body: Vec<u8> = head(group, kind, USUAL_BYTES).into();
+    postcard::to_extend(message, &mut body).expect("Raft messages serialize with postcard");
+    Bytes::from(body)
 }
 
 /// Splits a request into its group, kind and message.
@@ -229,7 +230,9 @@ pub fn message<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, GroupRejection> {
 
 /// Encodes a successful response.
 pub fn encode_response(value: &impl Serialize) -> Bytes {
-    Bytes::from(postcard::to_extend(value, vec![VERSION, 0]).expect("Raft messages serialize with postcard"))
+    let mut body = vec![VERSION, 0];
+    postcard::to_extend(value, &mut body).expect("Raft messages serialize with postcard");
+    Bytes::from(body)
 }
 
 /// Encodes a rejection.

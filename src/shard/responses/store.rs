@@ -403,7 +403,7 @@ pub(super) fn campaign_of(key: &[u8]) -> io::Result<u64> {
 }
 
 pub(super) fn encode(value: &impl Serialize) -> Vec<u8> {
-    postcard::to_stdvec(value).expect("responses always serialize")
+    postcard::to_vec(value).expect("responses always serialize")
 }
 
 pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<T> {

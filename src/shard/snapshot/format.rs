@@ -74,7 +74,7 @@ pub fn write_shard(out: &mut impl Write, header: &Header, view: Box<dyn Frozen>,
 pub fn write(out: &mut (impl Write + ?Sized), header: &Header, chunks: impl Iterator<Item = Vec<u8>>) -> io::Result<u64> {
     let mut all = Xxh3::new();
     let mut bytes = 0;
-    let header = postcard::to_stdvec(header).map_err(io::Error::other)?;
+    let header = postcard::to_vec(header).map_err(io::Error::other)?;
     out.write_all(&MAGIC)?;
     out.write_all(&VERSION.to_le_bytes())?;
     bytes += 6 + write_chunk(out, &mut all, &header)?;
@@ -172,7 +172,7 @@ fn read_snapshot(
     }
     reader.version()?;
     let header = reader.chunk("header")?.ok_or(ReadError::NoSnapshot)?;
-    let header: Header = postcard::from_bytes(&header).map_err(|error| ReadError::Encoding(error.to_string()))?;
+    let header: Header = postcard::from_bytes(&header).map_err(|_| ReadError::Encoding("the header is invalid".to_owned()))?;
     if header.shard != shard {
         return Err(ReadError::OtherShard(header.shard));
     }

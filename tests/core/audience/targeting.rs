@@ -330,11 +330,11 @@ fn spec_without_options_keeps_its_released_encoding() {
     for again in [false, true] {
         let spec = CampaignSpec { again, ..nps() };
         let released = (&spec.engagement, &spec.audience, spec.starts_at, spec.ends_at, Vec::<(Reached, u64)>::new(), again);
-        assert_eq!(postcard::to_allocvec(&spec).unwrap(), postcard::to_allocvec(&released).unwrap());
+        assert_eq!(postcard::to_vec(&spec).unwrap(), postcard::to_vec(&released).unwrap());
         assert_eq!(spec.version(), Version::SECOND);
     }
     for spec in [CampaignSpec { again: true, ..triggered(2, 5) }, matching(&json!({"a": 1}))] {
-        assert_eq!(postcard::from_bytes::<CampaignSpec>(&postcard::to_allocvec(&spec).unwrap()).unwrap(), spec);
+        assert_eq!(postcard::from_bytes::<CampaignSpec>(&postcard::to_vec(&spec).unwrap()).unwrap(), spec);
         assert_eq!(Command::ChangeCampaign { id: id(), change: Change::Put(Box::new(spec)) }.version(), Version::SEVENTH);
     }
 }

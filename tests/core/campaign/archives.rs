@@ -243,6 +243,6 @@ fn replies_about_all_stored_campaigns_fit_into_one_message() {
     ] {
         let reply = harness.ledger.query_targeting(&query, LedgerTime(harness.now));
         // The other half is the margin for the running campaigns, whose conditions are limited in total.
-        assert!(postcard::to_allocvec(&reply).unwrap().len() < MESSAGE_MAX_BYTES / 2, "{query:?}");
+        assert!(postcard::to_vec(&reply).unwrap().len() < MESSAGE_MAX_BYTES / 2, "{query:?}");
     }
 }

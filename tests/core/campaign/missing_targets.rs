@@ -4,7 +4,7 @@ use engage::ledger::Command;
 use engage::ledger::campaign::totals::Totals;
 use engage::ledger::model::command::Defer;
 use engage::ledger::model::version::Version;
-use postcard::to_allocvec;
+use postcard::to_vec;
 
 use crate::audience::targeting::{event, restart, send, start_test, totals, triggered};
 use crate::campaign::campaigns::{edited, nps, put};
@@ -100,12 +100,12 @@ fn tests_count_nothing_and_a_repeated_trigger_counts_once() {
 
 #[test]
 fn totals_and_deferrals_keep_their_released_encoding() {
-    assert_eq!(to_allocvec(&Totals::of_steps(2)), to_allocvec(&([0_i64; 10], vec![0_i64; 2])));
+    assert_eq!(to_vec(&Totals::of_steps(2)), to_vec(&([0_i64; 10], vec![0_i64; 2])));
     let harness = offered();
     let (plain, hello) = (Defer::new(harness.key("nps"), 7), harness.hello("laptop"));
-    assert_eq!(to_allocvec(&plain), to_allocvec(&(harness.key("nps"), true, 7_u32)));
+    assert_eq!(to_vec(&plain), to_vec(&(harness.key("nps"), true, 7_u32)));
     let command = |defer| Command::Defer { user: user("anon"), device: hello.device.clone(), connection: hello.connection, defer };
     let report = command(Defer { missing_step: 1, ..plain.clone() });
-    assert_eq!(postcard::from_bytes::<Command>(&to_allocvec(&report).unwrap()).unwrap(), report);
+    assert_eq!(postcard::from_bytes::<Command>(&to_vec(&report).unwrap()).unwrap(), report);
     assert_eq!(report.for_version(Version::SEVENTH), Some(command(plain)));
 }

@@ -229,7 +229,7 @@ fn settings_have_the_same_effect_after_a_log_round_trip() {
             ..Settings::default()
         };
         for command in [Command::take_over(settings.clone()), Command::Upgrade { settings }] {
-            let read: Command = postcard::from_bytes(&postcard::to_allocvec(&command).unwrap()).unwrap();
+            let read: Command = postcard::from_bytes(&postcard::to_vec(&command).unwrap()).unwrap();
             for before in [Version::RELEASED, Version::NEWEST] {
                 let mut ledgers = [Ledger::default(), Ledger::default()];
                 for (ledger, command) in ledgers.iter_mut().zip([command.clone(), read.clone()]) {

@@ -20,7 +20,7 @@ use serde::de::DeserializeOwned;
 use std::fmt::Debug;
 
 fn assert_round_trip<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) {
-    let bytes = postcard::to_allocvec(value).unwrap();
+    let bytes = postcard::to_vec(value).unwrap();
     let (decoded, rest): (T, _) = postcard::take_from_bytes(&bytes).unwrap();
     assert_eq!((&decoded, rest.len()), (value, 0));
     assert!(postcard::from_bytes::<T>(&bytes[..bytes.len() - 1]).is_err(), "{value:?} still decodes without its last byte");

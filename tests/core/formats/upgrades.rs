@@ -23,7 +23,7 @@ fn waiting_delivery_keeps_its_original_encoding_until_the_upgrade() {
     // The extended form starts with 0, which a node with rule version 1 cannot decode.
     let are_extended = |harness: &Harness| {
         let (single, _) = harness.ledger.engagement_parts(&harness.user, &later.id).unwrap();
-        [single, harness.ledger.deliveries(&harness.user, 0, 10)].map(|views| postcard::to_allocvec(&views[0]).unwrap()[0] == 0)
+        [single, harness.ledger.deliveries(&harness.user, 0, 10)].map(|views| postcard::to_vec(&views[0]).unwrap()[0] == 0)
     };
     assert_eq!(are_extended(&harness), [false, false]);
     upgrade(&mut harness, Version::NEWEST);

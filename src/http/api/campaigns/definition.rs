@@ -291,7 +291,7 @@ mod tests {
     fn every_field_is_stored_and_returned() {
         let schema = json!(CampaignBody::schema());
         for body in examples() {
-            let stored: CampaignSpec = postcard::from_bytes(&postcard::to_stdvec(&parse(&body)).unwrap()).unwrap();
+            let stored: CampaignSpec = postcard::from_bytes(&postcard::to_vec(&parse(&body)).unwrap()).unwrap();
             assert_eq!(json!(Definition::from(&stored)), json!(body));
             let response = response(stored);
             // The response's engagement also has the defaults.
@@ -307,7 +307,7 @@ mod tests {
         for body in examples() {
             let spec = parse(&body);
             // The count follows the marker of the extended form.
-            let count = postcard::to_stdvec(&spec.options).unwrap()[1];
+            let count = postcard::to_vec(&spec.options).unwrap()[1];
             for (version, known_count) in [(Version::SEVENTH, 5), (Version::EIGHTH, 9)] {
                 assert!(spec.version() > version || count <= known_count, "{version:?} cannot decode {count} fields: {body:?}");
             }

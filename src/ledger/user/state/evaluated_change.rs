@@ -50,7 +50,7 @@ mod tests {
             (EvaluatedChange::incomplete(300), &[0xd3, 0xfd, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01], "18446744073709551315"),
         ];
         for (value, bytes, json) in cases {
-            assert_eq!(postcard::to_extend(&value, Vec::new()).unwrap(), bytes);
+            assert_eq!(postcard::to_vec(&value).unwrap(), bytes);
             assert_eq!(postcard::from_bytes::<EvaluatedChange>(bytes).unwrap(), value);
             assert_eq!(serde_json::to_string(&value).unwrap(), json);
             assert_eq!(serde_json::from_str::<EvaluatedChange>(json).unwrap(), value);

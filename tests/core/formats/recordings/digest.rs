@@ -60,7 +60,7 @@ pub fn apply(ledger: &mut Ledger, command: Command, at: LedgerTime, level: Level
 }
 
 fn digest(value: &impl Serialize) -> u32 {
-    xxh3_64(&postcard::to_allocvec(value).unwrap()) as u32
+    xxh3_64(&postcard::to_vec(value).unwrap()) as u32
 }
 
 /// Covers the command as a leader would write it, also for replicas with the rules of each older release.

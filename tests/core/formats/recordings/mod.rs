@@ -50,12 +50,12 @@ impl Sequence {
 }
 
 impl Entry {
-    fn decode(&self) -> postcard::Result<Command> {
-        postcard::from_bytes(&self.command)
+    fn decode(&self) -> Option<Command> {
+        postcard::from_bytes(&self.command).ok()
     }
 
     fn replay(&self, ledger: &mut Ledger) -> Result<(), String> {
-        let command = self.decode().map_err(|_| "cannot be decoded")?;
+        let command = self.decode().ok_or("cannot be decoded")?;
         let digests = catch_unwind(AssertUnwindSafe(|| digest::apply(ledger, command, self.at, self.level))).map_err(|_| "panics")?;
         let differing = (0..self.digests.len()).filter(|index| digests.get(*index) != self.digests.get(*index));
         let subjects = Vec::from_iter(differing.map(|index| SUBJECTS[index]).filter(|subject| !CHANGED_READS.contains(subject)));
@@ -117,5 +117,5 @@ fn replay_names_the_first_differing_command() {
     let mut sequence = record::record("idle".to_owned(), &vec![(LedgerTime(1), Command::Advance); 4]);
     assert_eq!(sequence.replay(), Ok(()));
     sequence.entries[2].at = LedgerTime(2);
-    assert_eq!(sequence.replay().unwrap_err(), "idle: command 2 under rules 1 differs in: reply, snapshot\n    at 2: Ok(Advance)");
+    assert_eq!(sequence.replay().unwrap_err(), "idle: command 2 under rules 1 differs in: reply, snapshot\n    at 2: Some(Advance)");
 }

@@ -43,7 +43,7 @@ fn capture_folder() -> &'static PathBuf {
 }
 
 fn write_capture(name: &str, commands: &[TimedCommand]) {
-    let bytes = postcard::to_allocvec(commands).unwrap();
+    let bytes = postcard::to_vec(commands).unwrap();
     fs::write(capture_folder().join(format!("{name}-{:08x}", xxh3_64(&bytes) as u32)), bytes).unwrap();
 }
 
@@ -52,7 +52,7 @@ pub(super) fn record(name: String, commands: &[TimedCommand]) -> Sequence {
     let entries = commands.iter().enumerate().map(|(index, (at, command))| {
         let level = Level::choose(index, commands.len());
         let digests = digest::apply(&mut ledger, command.clone(), *at, level);
-        Entry { at: *at, command: postcard::to_allocvec(command).unwrap().into(), level, digests }
+        Entry { at: *at, command: postcard::to_vec(command).unwrap().into(), level, digests }
     });
     Sequence { entries: entries.collect(), name }
 }
@@ -95,5 +95,5 @@ pub(super) fn save(name: &str) {
     }));
     assert!(!sequences.is_empty(), "no commands were captured");
     let mut file = File::create_new(path).expect("a recording must have a new name");
-    file.write_all(&lz4_flex::block::compress_prepend_size(&postcard::to_allocvec(&sequences).unwrap())).unwrap();
+    file.write_all(&lz4_flex::block::compress_prepend_size(&postcard::to_vec(&sequences).unwrap())).unwrap();
 }

@@ -104,16 +104,16 @@ fn make_room_evicts_oldest_non_blocking_records() {
 #[test]
 fn serialization_is_independent_of_chunking() {
     let (remembered, records) = filled(700);
-    let bytes = postcard::to_allocvec(&remembered).expect("it encodes");
+    let bytes = postcard::to_vec(&remembered).expect("it encodes");
     let mut back: SettledRecords = postcard::from_bytes(&bytes).expect("it decodes");
     back.recompute_due(CARRY);
     check(&back, &records);
     assert_eq!(back, remembered);
-    assert_eq!(postcard::to_allocvec(&back).expect("it encodes"), bytes);
+    assert_eq!(postcard::to_vec(&back).expect("it encodes"), bytes);
 }
 
 #[test]
 fn deserialize_rejects_unsettled_state() {
-    let bytes = postcard::to_allocvec(&[Settled { state: State::Offered, ..record(1, 1) }][..]).expect("it encodes");
+    let bytes = postcard::to_vec(&[Settled { state: State::Offered, ..record(1, 1) }][..]).expect("it encodes");
     assert!(postcard::from_bytes::<SettledRecords>(&bytes).is_err());
 }
