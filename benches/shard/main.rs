@@ -93,7 +93,7 @@ impl Load {
 
     /// Sends acks one after another, each when the previous one is confirmed, until none remain.
     fn send(self: Arc<Self>, finished: Arc<dyn Fn() + Send + Sync>) {
-        let took_one = self.remaining.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |remaining| remaining.checked_sub(1)).is_ok();
+        let took_one = self.remaining.try_update(Ordering::Relaxed, Ordering::Relaxed, |remaining| remaining.checked_sub(1)).is_ok();
         if !took_one {
             if self.running.fetch_sub(1, Ordering::AcqRel) == 1 {
                 finished();

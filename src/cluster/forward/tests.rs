@@ -53,7 +53,7 @@ impl Users for FakeOwner {
         if self.is_silent.load(Ordering::Relaxed) {
             return std::future::pending().await;
         }
-        if self.full_count.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |count| count.checked_sub(1)).is_ok() {
+        if self.full_count.try_update(Ordering::Relaxed, Ordering::Relaxed, |count| count.checked_sub(1)).is_ok() {
             return Err(CallError::Overloaded);
         }
         Ok(self.shards.apply(command, LedgerTime(1_000)))
