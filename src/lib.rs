@@ -66,6 +66,10 @@ pub mod tools;
 #[cfg(feature = "server")]
 #[doc(hidden)]
 pub mod cli;
+// Only the benchmarks use Criterion, but a dev-dependency cannot be optional.
+#[cfg(feature = "benchmarks")]
+use criterion as _;
+
 #[cfg(test)]
 #[path = "../tests/fuzz/checks/corpus.rs"]
 mod fuzz_corpus;

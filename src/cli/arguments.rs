@@ -98,7 +98,6 @@ enum Verb {
 pub struct UsageError(pub &'static str);
 
 /// Parses the command line and runs the command. On a usage error, prints the usage and exits with 2.
-#[must_use]
 pub fn run() -> ExitCode {
     let done = match Arguments::parse().verb {
         Verb::Serve(serve) => in_runtime(serve.run()),

@@ -2,16 +2,14 @@
 
 use anyhow::{Context as _, bail};
 
+const INVALID_UTF_16: &str = "the file is not valid UTF-16";
+
 /// Decodes UTF-8 or UTF-16, and removes the byte order mark.
 pub(super) fn decode(bytes: &[u8]) -> anyhow::Result<String> {
-    let wide = |of: fn([u8; 2]) -> u16| {
-        let units: Vec<u16> = bytes.chunks_exact(2).map(|unit| of([unit[0], unit[1]])).collect();
-        String::from_utf16(&units).ok().filter(|_| bytes.len().is_multiple_of(2)).context("the file is not valid UTF-16")
-    };
     let text = match bytes {
         // Without a byte order mark, UTF-16 shows in the zero byte of an ASCII character.
-        [0xff, 0xfe, ..] | [1..=0x7f, 0, ..] => wide(u16::from_le_bytes)?,
-        [0xfe, 0xff, ..] | [0, 1..=0x7f, ..] => wide(u16::from_be_bytes)?,
+        [0xff, 0xfe, ..] | [1..=0x7f, 0, ..] => String::from_utf16le(bytes).context(INVALID_UTF_16)?,
+        [0xfe, 0xff, ..] | [0, 1..=0x7f, ..] => String::from_utf16be(bytes).context(INVALID_UTF_16)?,
         _ => String::from_utf8(bytes.to_vec()).context("the file is not UTF-8; hint: save it as UTF-8")?,
     };
     if text.contains('\0') {

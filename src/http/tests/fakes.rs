@@ -171,7 +171,7 @@ impl FakeRead {
     pub async fn reads_of_a_busy_second(&self) -> u64 {
         let before = self.outcome_reads();
         let happens = async {
-            for at in 1.. {
+            for at in 1..u64::MAX {
                 self.happened("a", "other", at);
                 tokio::time::sleep(Duration::from_millis(1)).await;
             }

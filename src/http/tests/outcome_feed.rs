@@ -333,7 +333,7 @@ async fn filtered_event_stream_reports_progress() {
     let mut events = Events::open(&node, "?id=wanted", None).await;
     assert_eq!(events.chunk().await.as_deref(), Some("retry: 1000\n\n"));
     let happens = async {
-        for at in 1.. {
+        for at in 1..u64::MAX {
             tokio::time::sleep(Duration::from_secs(5)).await;
             node.read.happened("a", "other", at);
         }

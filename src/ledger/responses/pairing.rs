@@ -171,7 +171,7 @@ impl Tracker {
         let (index, change) = match (current, restored) {
             (Some((index, known)), _) if is_compatible(&known.question, question) => (Some(index), None),
             (Some((_, known)), _) => (restored.map(|(index, _)| index), Some(LayoutChange::Incompatible(known.item.qualified_name()))),
-            (None, Some((index, _))) => (Some(index), Some(LayoutChange::Restored).filter(|_| !question.is_buttons())),
+            (None, Some((index, _))) => (Some(index), (!question.is_buttons()).then_some(LayoutChange::Restored)),
             (None, None) => (None, same_id().next().map(|(_, known)| LayoutChange::ReusedId(known.item.qualified_name()))),
         };
         self.warnings.extend(change.map(|change| LayoutWarning { field: in_span.field.clone(), id: question.id.clone(), change }));

@@ -173,7 +173,8 @@ impl User {
 /// Returns the `unseen` deadline of a campaign delivery, measured from the campaign's possibly postponed start.
 fn unseen_after_start(context: &Context<'_>, delivery: &Delivery) -> Option<LedgerTime> {
     let starts_at = context.campaigns.starts_at(&delivery.content).filter(|_| context.settings.version.campaign_edit_moves_unseen())?;
-    Some(starts_at.plus(delivery.content.unseen_after()?)).filter(|_| !delivery.is_seen())
+    let deadline = starts_at.plus(delivery.content.unseen_after()?);
+    (!delivery.is_seen()).then_some(deadline)
 }
 
 /// Minimum delay before the `unseen` check is repeated for a delivery that its campaign holds back.

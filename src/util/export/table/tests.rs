@@ -118,7 +118,7 @@ fn no_short_text_is_a_formula_with_any_delimiter() {
         let raw = std::str::from_utf8(&table).unwrap();
         assert!(!raw.replace("\r\n", "").replace('\n', "").contains(is_unprintable), "{raw:?}");
         // The second list is what a parser sees that ignores quoting.
-        let parsed = [b',', b';', b'\t'].into_iter().flat_map(|delimiter| parse(&table, delimiter));
+        let parsed = b",;\t".iter().copied().flat_map(|delimiter| parse(&table, delimiter));
         for field in parsed.chain(raw.split([';', '\t', '\r', '\n']).map(|field| field.replace('"', ""))) {
             assert!(!field.trim_start().starts_with('='), "{field:?} in {raw:?}");
         }
