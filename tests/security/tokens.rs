@@ -48,7 +48,8 @@ async fn forged_token_is_rejected() {
         format!(" {good}"),
         with_swapped_claims("u", "victim"),
         signed(&claims("u"), Algorithm::HS256, "another-secret-0123456789-0123456789-0123"),
-        signed(&claims("u"), Algorithm::HS256, ""),
+        // HMAC pads its key with zeros, so this signs with the empty secret, which the library rejects.
+        signed(&claims("u"), Algorithm::HS256, "\0"),
     ];
     assert_rejected(&expected, &tokens).await;
     assert_accepted(&good).await;

@@ -43,7 +43,8 @@ async fn invalid_token_is_rejected() {
         signed(&json!({"sub": "u", "exp": in_an_hour}), Algorithm::HS512, SECRET),
         signed(&json!({"sub": "u", "exp": in_an_hour}), Algorithm::HS384, SECRET),
         signed(&json!({"sub": "u", "exp": in_an_hour}), Algorithm::HS256, "another-secret-0123456789-0123456789-0123"),
-        signed(&json!({"sub": "u", "exp": in_an_hour}), Algorithm::HS256, ""),
+        // HMAC pads its key with zeros, so this signs with the empty secret, which the library rejects.
+        signed(&json!({"sub": "u", "exp": in_an_hour}), Algorithm::HS256, "\0"),
         signed(&json!({"sub": "u"}), Algorithm::HS256, SECRET),
         signed(&json!({"exp": in_an_hour}), Algorithm::HS256, SECRET),
         signed(&json!({"sub": "", "exp": in_an_hour}), Algorithm::HS256, SECRET),
