@@ -485,8 +485,7 @@ fn syntax_error_gives_line_but_not_contents() {
         ("[auth]\njwt_secret = \"planted-planted-planted\n", "line 2, column "),
         ("[auth]\njwt_secret = \"planted-planted-planted", "line 2, column "),
         ("[auth]\n\njwt_secret = planted-planted\n[http]\n", "line 3, column "),
-        ("[auth]\njwt_secret = \"planted-one\"\njwt_secret = \"planted-two\"\n", "duplicate key `jwt_secret`"),
-        ("[auth]\njwt_secret = \"planted-one\"\njwt_secret = \"planted-two\"\n", "line 3, column "),
+        ("[auth]\njwt_secret = \"planted-one\"\njwt_secret = \"planted-two\"\n", "line 3, column 1: duplicate key"),
     ];
     for (text, part) in cases {
         let error = error_of(text, &NONE);
