@@ -25,7 +25,7 @@ CONNECTIONS_MAX = 3
 
 # Fields that have another value in each run.
 NUMBERS = {
-    *("at", "opened_at", "closes_at", "published_at", "expires_at", "settled_at", "waits_until", "connected_at", "lease_until", "server_time", "expires_in_ms"),
+    *("at", "opened_at", "closes_at", "published_at", "expires_at", "settled_at", "waits_until", "connected_at", "lease_until", "server_time", "expires_in_ms", "ttl_ms"),
     *("after_ms", "term", "applied_index", "lag", "bytes", "users", "connections"),
     # Which of several devices is the first doesn't matter.
     "offer",
