@@ -31,6 +31,9 @@ const LOG_LINES: usize = 40;
 /// The number of erased users after which every shard must have had one.
 const SWITCH_ERASURES_MAX: usize = 500;
 
+/// The campaign that the `campaigns` samples delete. From rule version 9, its records are freed after ten seconds.
+const DELETED_CAMPAIGN: &str = "over";
+
 /// A sample is valid for a year, and is opened this long before the end of that year.
 const VALID_FOR_S: u64 = 335 * 86_400;
 
@@ -454,14 +457,17 @@ async fn assert_user_unchanged(api: &Api, user: &Value) {
     let difference = RefCell::new(None);
     // A superseded record is kept for only a day, so only its outcomes are compared.
     let is_superseded = |delivery: &Value| user["superseded"].as_array().is_some_and(|windows| windows.contains(&delivery["window"]));
+    let kept = |page: &Value| -> Vec<Value> {
+        let is_kept = |delivery: &&Value| !is_superseded(delivery) && delivery["id"] != DELETED_CAMPAIGN;
+        list(page, "deliveries").iter().filter(is_kept).cloned().collect()
+    };
     // Timers that became due while no node was running may take a moment to fire.
     let poll = || async {
         let page = api.get(&format!("{}?limit=1000", engagements(name))).await.ok(200);
-        let deliveries: Vec<&Value> = list(&page, "deliveries").iter().filter(|delivery| !is_superseded(delivery)).collect();
         // An `unseen` outcome may have become due since the sample was written.
         let outcomes: Vec<Value> = api.outcomes_of(name).await.into_iter().filter(|outcome| outcome["outcome"] != "unseen").collect();
-        let actual = json!({"deliveries": deliveries, "outcomes": outcomes});
-        let recorded = json!({"deliveries": user["deliveries"], "outcomes": user["outcomes"]});
+        let actual = json!({"deliveries": kept(&page), "outcomes": outcomes});
+        let recorded = json!({"deliveries": kept(user), "outcomes": user["outcomes"]});
         difference.replace(Placeholders::default().difference(&actual, &recorded));
         difference.borrow().is_none().then_some(())
     };
