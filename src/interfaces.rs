@@ -24,7 +24,6 @@ pub mod testing;
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::ids::{ShardId, UserId};
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
 use crate::ledger::model::view::Counts;
 use crate::ledger::model::window::Window;
 use crate::ledger::{Applied, Command};
@@ -76,19 +75,8 @@ pub trait Propose: Send + Sync {
         self.propose(command, done);
     }
 
-    /// A released name of [`Propose::propose`].
-    #[doc(hidden)]
-    fn propose_ack(&self, command: Command, done: Done) {
-        self.propose(command, done);
-    }
-
     /// Ends the wait of the user's quiet commands.
     fn flush_quiet(&self, _user: &UserId) {}
-
-    /// Returns the highest rule version among this node's ledgers. Every member supports it.
-    fn rule_version(&self) -> Version {
-        Version::RELEASED
-    }
 }
 
 /// Receives, in order, the effects that no caller waits for (those of `Advance` and `Takeover`) and ownership changes.
@@ -96,11 +84,6 @@ pub trait EffectSink: Send + Sync {
     /// Passes effects to their users' actors. A user without an actor has no connections, so that user's effects are
     /// dropped. Never blocks.
     fn dispatch_effects(&self, effects: Vec<Effect>);
-    /// The released name of [`EffectSink::dispatch_effects`].
-    #[doc(hidden)]
-    fn carry_out(&self, effects: Vec<Effect>) {
-        self.dispatch_effects(effects);
-    }
     /// Whether the actors have yet to run earlier effects.
     fn has_backlog(&self) -> bool {
         false
@@ -176,7 +159,3 @@ impl Default for ShardStatus {
         }
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::{EffectSink as CarryOut, metrics as figures};

@@ -6,7 +6,7 @@
 //! device protocol.
 //!
 //! The other modules implement the server and its tools. They are public so that the binary, tests and benchmarks can
-//! use them, and they are hidden from this documentation. Do not use them in new programs.
+//! use them, and they are hidden from this documentation. They can change in any release.
 //!
 //! # Features
 //!
@@ -76,9 +76,3 @@ mod fuzz_corpus;
 #[cfg(test)]
 #[path = "../tests/support/seeded.rs"]
 mod seeded;
-
-#[cfg(feature = "server")]
-mod compat;
-#[cfg(feature = "server")]
-#[doc(hidden)]
-pub use compat::*;

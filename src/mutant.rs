@@ -274,25 +274,6 @@ pub const fn is_active(_: Mutant) -> bool {
     false
 }
 
-// Names of released versions.
-#[doc(hidden)]
-pub use self::{SelectionError as Unfit, is_active as is_at_work};
-#[doc(hidden)]
-#[allow(non_upper_case_globals, reason = "these were variants")]
-impl Mutant {
-    pub const OldDiskIsHeard: Mutant = Mutant::RolledBackDiskAccepted;
-    pub const CopyIsHeard: Mutant = Mutant::SecondProcessAccepted;
-    pub const SecondRunNotNoted: Mutant = Mutant::SecondProcessNotRecorded;
-    pub const OldTermIsHeard: Mutant = Mutant::OldTermAccepted;
-    pub const OwnerWithoutLeaseIsHeard: Mutant = Mutant::OwnerWithoutLeaseAccepted;
-    pub const OfferToldTwice: Mutant = Mutant::OfferSentTwice;
-    pub const RemovedNodeIsHeard: Mutant = Mutant::RemovedNodeKeepsLinks;
-    pub const UnknownIsAskedAgain: Mutant = Mutant::UnknownResultRetried;
-    pub const UpdateNotTold: Mutant = Mutant::UpdateNotSent;
-    pub const EditNotHeeded: Mutant = Mutant::CampaignEditIgnored;
-    pub const EndNotHeeded: Mutant = Mutant::LeaderExitIgnored;
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -487,7 +487,3 @@ impl Node {
 
 #[cfg(test)]
 mod tests;
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::core as inner;

@@ -222,7 +222,3 @@ pub mod names {
     /// Number of open file descriptors. Uses the standard Prometheus name.
     pub const PROCESS_OPEN_FDS: &str = "process_open_fds";
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::check_filter as judge_filter;

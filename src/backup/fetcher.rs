@@ -9,7 +9,6 @@ use bytes::Bytes;
 use futures_util::future::join_all;
 use rand::RngExt as _;
 use tokio::sync::mpsc;
-use tracing::warn;
 
 use super::cut::{PAUSE_MAX, Step};
 use super::transfer::{Export, Exports, Request, Response, encode};
@@ -18,7 +17,6 @@ use crate::interfaces::backup::{CutError, CutId, Cuts};
 use crate::interfaces::owners::Owners;
 use crate::interfaces::peers::{Lane, NodeId, PeerError, Peers, Service};
 use crate::ledger::model::ids::ShardId;
-use crate::ledger::model::version::Version;
 use crate::util::clock;
 use crate::util::rng::rng;
 
@@ -55,22 +53,10 @@ impl Cut {
 impl Fetcher {
     /// Appends every shard to `draft`.
     pub(super) async fn copy_all(&self, shard_count: u16, draft: &mut Draft) -> Result<(), BackupError> {
-        let cutting = retry(|| async {
-            let id = CutId(rng().random());
-            match self.cut(id, shard_count).await {
-                Err(CutError::OlderRelease) => {
-                    warn!(reason = %CutError::OlderRelease, "the backup may be inconsistent");
-                    Ok(None)
-                }
-                cut => cut.map(Some),
-            }
-        });
-        let cut = cutting.await.map_err(BackupError::Cut)?;
+        let cut = retry(|| self.cut(CutId(rng().random()), shard_count)).await.map_err(BackupError::Cut)?;
         for shard in (0..shard_count).map(ShardId) {
-            if let Err(error) = self.copy(shard, cut.as_ref(), draft).await {
-                if let Some(cut) = &cut {
-                    self.release(cut).await;
-                }
+            if let Err(error) = self.copy(shard, &cut, draft).await {
+                self.release(&cut).await;
                 return Err(error);
             }
         }
@@ -81,9 +67,6 @@ impl Fetcher {
     async fn cut(&self, id: CutId, shard_count: u16) -> Result<Cut, CutError> {
         let holders = (0..shard_count).map(|shard| self.owner_of(ShardId(shard))).collect::<Result<_, _>>();
         let cut = Cut { id, holders: holders.map_err(CutError::Unavailable)? };
-        if cut.holders.iter().any(|node| *node != self.owners.me() && self.peers.version_of(*node) < Version::BACKUP_CUTS) {
-            return Err(CutError::OlderRelease);
-        }
         let steps: [fn(Vec<ShardId>) -> Step; 3] = [Step::Check, Step::Pause, |_| Step::Freeze];
         for step in steps {
             if let Err(cause) = self.run_everywhere(&cut, step).await {
@@ -116,8 +99,8 @@ impl Fetcher {
         }
     }
 
-    /// Appends a shard to `draft`. Without a cut, copies the shard's current state.
-    async fn copy(&self, shard: ShardId, cut: Option<&Cut>, draft: &mut Draft) -> Result<(), BackupError> {
+    /// Appends a shard to `draft`.
+    async fn copy(&self, shard: ShardId, cut: &Cut, draft: &mut Draft) -> Result<(), BackupError> {
         let source = retry(|| self.open(shard, cut)).await.map_err(|cause| BackupError::Shard { shard, cause })?;
         match source {
             ShardSource::Local(mut export) => {
@@ -150,18 +133,13 @@ impl Fetcher {
         Err(BackupError::Shard { shard, cause: format!("{}: {cause}", self.name(owner)) })
     }
 
-    async fn open(&self, shard: ShardId, cut: Option<&Cut>) -> Result<ShardSource, String> {
-        let node = cut.map_or_else(|| self.owner_of(shard), |cut| Ok(cut.holders[usize::from(shard.0)]))?;
-        let id = cut.map(|cut| cut.id);
+    async fn open(&self, shard: ShardId, cut: &Cut) -> Result<ShardSource, String> {
+        let node = cut.holders[usize::from(shard.0)];
         if node == self.owners.me() {
-            return self.exports.export(shard, id).await.map(ShardSource::Local).map_err(|rejection| rejection.to_string());
+            return self.exports.export(shard, Some(cut.id)).await.map(ShardSource::Local).map_err(|rejection| rejection.to_string());
         }
-        match self.send_request(node, id.map_or(Request::Open(shard), |id| Request::OpenCut(id, shard))).await {
+        match self.send_request(node, Request::OpenCut(cut.id, shard)).await {
             Ok(Some(Response::Opened)) => Ok(ShardSource::Remote(node)),
-            Err(PeerError::NoAnswer) if cut.is_none() => Err(format!(
-                "{} did not respond; hint: nodes of older releases do not serve scheduled backups; finish the upgrade, and use engage backup until then",
-                self.name(node)
-            )),
             other => Err(format!("{}: {}", self.name(node), describe(other))),
         }
     }

@@ -71,7 +71,7 @@ pub struct CampaignTotals {
 pub struct CampaignStatus {
     #[serde(flatten)]
     pub campaign: Campaign,
-    /// The number of stored responses. `None` until the cluster has been upgraded to store them.
+    /// The number of stored responses.
     pub responses: Option<u64>,
     /// `storage` if the campaign is not offered to more users because the response store is full.
     pub blocked_by: Option<String>,
@@ -250,7 +250,7 @@ pub(crate) struct FinishedReply {
     /// How many users' finish times became earlier.
     #[serde(default)]
     pub backdated: u64,
-    /// How many of the users the node knows. `None` from a node of 0.7.0.
+    /// How many of the users the node knows.
     pub known: Option<u64>,
     #[serde(default)]
     pub warnings: Vec<String>,
@@ -371,15 +371,6 @@ impl Api {
     /// Returns [`ApiError`]. Codes include `not_found`.
     pub async fn campaign_answers(&self, id: &str, form: &str) -> Result<Pieces, ApiError> {
         self.pieces(self.answers_request(id, form)).await
-    }
-
-    /// Launches a draft on a node older than 0.4.0, by sending the settings from [`Api::campaign_status`] back without
-    /// `draft`. The payload keeps its exact text.
-    #[cfg(feature = "server")]
-    pub(crate) async fn launch_with_put(&self, draft: &CampaignStatus) -> Result<CampaignStatus, ApiError> {
-        let mut settings = draft.settings.clone();
-        settings.remove("draft");
-        self.one_campaign(self.request(Method::PUT, &path(&draft.campaign.id)).json(&settings)).await
     }
 
     /// Marks up to 10,000 users as finished: `POST /v1/campaigns/{id}/finished`.

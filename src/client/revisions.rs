@@ -76,8 +76,7 @@ impl Api {
     /// still have it.
     ///
     /// # Errors
-    /// Returns [`ApiError`]. Codes include `precondition_failed`, `campaign_ended` and `not_found`, which a node older
-    /// than 0.4.0 always returns.
+    /// Returns [`ApiError`]. Codes include `precondition_failed`, `campaign_ended` and `not_found`.
     pub async fn launch_campaign(&self, id: &str, etag: Option<&str>) -> Result<CampaignStatus, ApiError> {
         let request = self.request(Method::POST, &format!("{}/launch", path(id)));
         self.one_campaign(match etag {
@@ -88,8 +87,6 @@ impl Api {
     }
 
     /// Like [`Api::put_campaign`], with a condition or as a dry run.
-    ///
-    /// A node older than 0.3.0 rejects a dry run, but ignores the condition.
     ///
     /// # Errors
     /// Returns [`ApiError`]. Codes include `precondition_failed` and `different_engagement`.

@@ -25,7 +25,7 @@ pub struct Track {
     /// Makes retries safe: the same name and ID count once within 24 hours.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
-    /// The time since the event happened, if it is sent late. Servers before 0.4.0 reject it.
+    /// The time since the event happened, if it is sent late.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub age_ms: Option<u64>,
 }

@@ -28,9 +28,6 @@ impl EventNameCollector {
         if node == self.directory.node() {
             return Some((self.own)());
         }
-        if !self.peers.version_of(node).lists_event_names() {
-            return None;
-        }
         format::decode(&self.peers.ask(node, Lane::Session, Service::Events, Bytes::new(), REQUEST_TIMEOUT).await.ok()?).ok()
     }
 }

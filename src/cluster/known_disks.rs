@@ -11,11 +11,9 @@
 //! The check has limits:
 //!
 //! - Peers persist the count every 5 s. A shorter rollback goes undetected if all of them crashed.
-//! - Versions up to 0.6.0 report their count only every 100 ms. If such a node loses entries that it acknowledged
-//!   since, only the leader that counted them detects it (`shard/replication/lost_entries.rs`).
 //! - An up-to-date copy of an isolated node is accepted, and the original is rejected when it returns.
 //! - A copy and an original that reach disjoint peers go undetected until those peers reconnect.
-//! - Single nodes, and versions without the counter, are unprotected. Versions before 0.4.0 compare only counts.
+//! - Single nodes are unprotected.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -46,7 +44,7 @@ const ROLLED_BACK: DiskState = DiskState { run: EdgeId(0), began_at: 0, sync_cou
 pub struct DiskState {
     /// The run that reported it.
     pub run: EdgeId,
-    /// The count at the start of this run. 0 if syncs are not counted, as with in-memory storage or an earlier version.
+    /// The count at the start of this run. 0 if syncs are not counted, as with in-memory storage.
     pub began_at: u64,
     /// Syncs since the disk was initialized. Every run starts with one. 0 while the process takes part in no group,
     /// because its count does not matter to peers yet.
@@ -74,16 +72,9 @@ pub struct DiskRollback {
 pub struct PeerDisks {
     /// The last known state of each member.
     pub disks: BTreeMap<NodeId, DiskState>,
-    /// The runs that are in the [`RunHistory`] of their node. Earlier versions keep no history.
+    /// The runs that are in the [`RunHistory`] of their node. A run that an old release stored is not.
     #[serde(default)]
     pub recorded_runs: BTreeSet<(NodeId, EdgeId)>,
-}
-
-/// Whether a member's version records its runs in a [`RunHistory`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum HistorySupport {
-    Recorded,
-    Missing,
 }
 
 /// A node that is the only member of its cluster, so that no node can have joined without its knowledge.
@@ -198,19 +189,18 @@ impl KnownDisks {
     }
 
     /// Records the state of a member after both sides have passed their checks.
-    pub fn admit(&self, node: NodeId, reported: DiskState, history: HistorySupport) {
+    pub fn admit(&self, node: NodeId, reported: DiskState) {
         // The last report may have been lost with the previous link.
         self.sent_counts().remove(&node);
         let mut peers = self.peers();
         let known_run = peers.disks.get(&node).map(|known| known.run);
         peers.recorded_runs.retain(|(other, run)| *other != node || Some(*run) == known_run);
-        peers.recorded_runs.extend((history == HistorySupport::Recorded).then_some((node, reported.run)));
+        peers.recorded_runs.insert((node, reported.run));
         drop(peers);
         self.record(node, reported);
     }
 
     /// Makes [`KnownDisks::check`] reject every run of a member, including the current one.
-    #[doc(hidden)]
     pub fn mark_rolled_back(&self, node: NodeId) {
         if self.peers().disks.insert(node, ROLLED_BACK) != Some(ROLLED_BACK) {
             error!(%node, "a member has lost log entries that it acknowledged; hint: set its data aside and let it join again");
@@ -312,20 +302,6 @@ impl Serve for KnownDisks {
         debug!(node = from.0, "dropped request to the disk service");
     }
 }
-#[doc(hidden)]
-impl KnownDisks {
-    pub async fn tell(self: Arc<Self>, directory: Arc<Directory>, peers: Arc<dyn Network>) {
-        self.announce(directory, peers).await
-    }
-
-    pub fn judge(&self, node: NodeId, reported: DiskState) -> Result<(), DiskRollback> {
-        self.check(node, reported).inspect(|()| self.record(node, reported))
-    }
-}
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::DiskRollback as WentBack;
 
 #[cfg(test)]
 mod tests {
@@ -366,7 +342,7 @@ mod tests {
         let disks = known(1, 60);
         let copy = DiskState { run: EdgeId(2), began_at: 61, sync_count: 0 };
         assert_eq!(disks.check(NODE, copy), Ok(()));
-        disks.admit(NODE, copy, HistorySupport::Recorded);
+        disks.admit(NODE, copy);
         assert_eq!(disks.all()[&NODE], state(1, 60));
         assert_eq!(disks.check(NODE, DiskState { began_at: 40, ..copy }), Err(DiskRollback { found: 40, known: 60 }));
     }
@@ -381,11 +357,9 @@ mod tests {
     fn only_runs_with_a_history_are_sent_back() {
         let disks = known(1, 60);
         assert_eq!(disks.last_seen(NODE), None, "stored by an earlier version");
-        disks.admit(NODE, state(2, 70), HistorySupport::Recorded);
-        disks.admit(NODE, state(3, 80).without_a_part(), HistorySupport::Recorded);
+        disks.admit(NODE, state(2, 70));
+        disks.admit(NODE, state(3, 80).without_a_part());
         assert_eq!(disks.last_seen(NODE), Some(state(2, 70)), "the newer run has not reported a count");
-        disks.admit(NODE, state(4, 90), HistorySupport::Missing);
-        assert_eq!(disks.last_seen(NODE), None, "the member was downgraded");
     }
 
     #[test]
@@ -403,7 +377,7 @@ mod tests {
         disks.told(NODE, format::encode(&state(1, 70)));
         disks.told(NODE, format::encode(&state(1, 65)));
         assert_eq!(disks.all()[&NODE], state(1, 70));
-        disks.admit(NODE, state(1, 50), HistorySupport::Recorded);
+        disks.admit(NODE, state(1, 50));
         assert_eq!(disks.all()[&NODE], state(1, 70));
         disks.forget(NODE);
         assert_eq!(disks.check(NODE, state(2, 1)), Ok(()));

@@ -100,7 +100,3 @@ impl Serve for MetricsService {
 
 #[cfg(test)]
 mod tests;
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::{MetricsCollector as AllFigures, MetricsService as ServeFigures};

@@ -39,17 +39,3 @@ mod testing;
 #[cfg(test)]
 #[path = "../../tests/fuzz/checks/cluster.rs"]
 mod fuzz_checks;
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::balancer::{ops as balancer_ops, placement, step as balancer_step};
-#[doc(hidden)]
-pub use self::directory::{heartbeat as pulse, lease as directory_lease};
-#[doc(hidden)]
-pub use self::forward::serve as forward_serve;
-#[doc(hidden)]
-pub use self::membership::{addresses, wipe as membership_wipe, wire as membership_wire};
-#[doc(hidden)]
-pub use self::meta::{command as meta_command, group as meta_group};
-#[doc(hidden)]
-pub use self::metrics as figures;

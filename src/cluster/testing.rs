@@ -1,7 +1,7 @@
 //! Test doubles for this module, including an in-memory network.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
@@ -20,7 +20,6 @@ use crate::interfaces::ProposeError;
 use crate::interfaces::peers::{Lane, NodeId, PeerError, PeerResponder, Peers, Serve, Service};
 pub use crate::interfaces::testing::shard_of;
 use crate::ledger::model::ids::{EdgeId, ShardId};
-use crate::ledger::model::version::Version;
 use crate::shard::Replicated as _;
 
 pub const LEASE_MS: u64 = 10_000;
@@ -106,8 +105,6 @@ type Services = BTreeMap<(NodeId, u8), Arc<dyn Serve>>;
 pub struct Net {
     services: Mutex<Services>,
     cut: Mutex<BTreeSet<(NodeId, NodeId)>>,
-    /// Whether the versions of all members are known. By default, one member has never been linked.
-    pub knows_all_versions: AtomicBool,
     pub message_count: AtomicUsize,
 }
 
@@ -146,15 +143,6 @@ impl FakePeers {
 
 #[async_trait]
 impl Peers for FakePeers {
-    fn version(&self) -> Version {
-        let knows_all = self.net.upgrade().is_some_and(|net| net.knows_all_versions.load(Ordering::Relaxed));
-        if knows_all { Version::NEWEST } else { Version::RELEASED }
-    }
-
-    fn version_of(&self, _: NodeId) -> Version {
-        Version::NEWEST
-    }
-
     fn tell(&self, to: NodeId, _lane: Lane, service: Service, body: Bytes) -> Result<(), PeerError> {
         self.find(to, service)?.told(self.me, body);
         Ok(())

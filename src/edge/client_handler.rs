@@ -320,7 +320,3 @@ impl ClientHandler {
 fn rate_limit_error() -> Rejection {
     Rejection::new(Code::RateLimited, "too many messages; hint: send it again in a second")
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::ClientHandler as Conversation;

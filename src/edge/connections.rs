@@ -328,10 +328,6 @@ impl Connections {
     }
 }
 
-// Names of released versions.
-#[doc(hidden)]
-pub use self::AdmissionError as NoRoom;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,7 +1,7 @@
 //! The client tokens that Engage issues itself: for the console's sample page, for links and for visitors.
 //!
 //! Each kind has its own key, derived from the cluster secret. The tokens therefore work with any `[auth]` setup, and
-//! neither an older node nor another service that shares the app's token key accepts them.
+//! no other service that shares the app's token key accepts them.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use jsonwebtoken::{Algorithm, EncodingKey, Header};
 use serde::Serialize;
 use sha2::Sha256;
 
-use crate::ledger::model::ids::{EngagementId, UserId};
+use crate::ledger::model::ids::UserId;
 use crate::ledger::model::time::Millis;
 use crate::protocol::token::{IssuedKind, Verifier, short_link};
 
@@ -43,11 +43,8 @@ struct Key {
 
 /// The campaign and the lifetime of a link.
 pub(crate) struct Invitation {
-    pub campaign: EngagementId,
     pub campaign_number: u64,
     pub lifetime: Millis,
-    /// Whether every node accepts the short form. Otherwise the token is a JWT.
-    pub is_short: bool,
 }
 
 #[derive(Serialize)]
@@ -55,11 +52,7 @@ struct Payload<'a> {
     sub: &'a str,
     iat: u64,
     exp: u64,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    campaign: Option<&'a str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    number: Option<u64>,
-    /// The short form of `number`.
+    /// The number of a link's campaign.
     #[serde(skip_serializing_if = "Option::is_none")]
     n: Option<u64>,
 }
@@ -107,10 +100,7 @@ impl Keys {
 
     pub(crate) fn sign_link(&self, user: &UserId, invitation: &Invitation, now_ms: u64) -> String {
         let payload = Payload::new(user.as_str(), now_ms, invitation.lifetime);
-        if invitation.is_short {
-            return short_link::sign(&self.link.signing, &Payload { n: Some(invitation.campaign_number), ..payload });
-        }
-        self.link.sign(&Payload { campaign: Some(invitation.campaign.as_str()), number: Some(invitation.campaign_number), ..payload })
+        short_link::sign(&self.link.signing, &Payload { n: Some(invitation.campaign_number), ..payload })
     }
 
     pub(crate) fn sign_visitor(&self, user: &str, now_ms: u64) -> String {
@@ -141,7 +131,7 @@ impl Key {
 impl Payload<'_> {
     fn new(user: &str, now_ms: u64, lifetime: Millis) -> Payload<'_> {
         let now_s = now_ms / 1_000;
-        Payload { sub: user, iat: now_s, exp: now_s + lifetime.0.div_ceil(1_000), campaign: None, number: None, n: None }
+        Payload { sub: user, iat: now_s, exp: now_s + lifetime.0.div_ceil(1_000), n: None }
     }
 }
 
@@ -160,8 +150,13 @@ mod tests {
         keys
     }
 
-    fn invitation(is_short: bool) -> Invitation {
-        Invitation { campaign: EngagementId::parse("nps").unwrap(), campaign_number: 7, lifetime: Millis(60_000), is_short }
+    const INVITATION: Invitation = Invitation { campaign_number: 7, lifetime: Millis(60_000) };
+
+    /// Signs a link as 0.4.0 did. Such links are still in mailboxes.
+    fn jwt_link(keys: &Keys) -> String {
+        let now_s = NOW_MS / 1_000;
+        let payload = serde_json::json!({"sub": "ann", "iat": now_s, "exp": now_s + 60, "campaign": "nps", "number": 7});
+        jsonwebtoken::encode(&keys.link.header, &payload, &EncodingKey::from_secret(&keys.link.signing).unwrap()).unwrap()
     }
 
     fn sign_link(keys: &TokenKeys, user: &str, invitation: &Invitation) -> String {
@@ -169,14 +164,13 @@ mod tests {
     }
 
     fn link(keys: &TokenKeys) -> String {
-        sign_link(keys, "ann", &invitation(true))
+        sign_link(keys, "ann", &INVITATION)
     }
 
     #[test]
     fn short_link_fits_160_characters() {
         let keys = token_keys(IssuedTokens::default());
-        let invitation =
-            Invitation { campaign: EngagementId::parse(&"c".repeat(128)).unwrap(), campaign_number: 999_999_999, ..invitation(true) };
+        let invitation = Invitation { campaign_number: 999_999_999, ..INVITATION };
         assert_eq!(sign_link(&keys, &"u".repeat(36), &invitation).len(), 160);
     }
 
@@ -199,7 +193,7 @@ mod tests {
         let tokens = [
             (signer.sign_sample(NOW_MS).0, SAMPLE_USER, Access::User, SAMPLE_LIFETIME),
             (link(&keys), "ann", Access::Link { campaign_number: 7 }, Millis(60_000)),
-            (sign_link(&keys, "ann", &invitation(false)), "ann", Access::Link { campaign_number: 7 }, Millis(60_000)),
+            (jwt_link(&signer), "ann", Access::Link { campaign_number: 7 }, Millis(60_000)),
             (signer.sign_visitor("v1", NOW_MS), "v1", Access::Visitor, VISITOR_LIFETIME),
         ];
         for (token, user, access, lifetime) in tokens {
@@ -217,7 +211,7 @@ mod tests {
         let keys = token_keys(IssuedTokens::with_visitors());
         let signer = keys.issued.keys().unwrap();
         for other in [&signer.sample, &signer.visitor] {
-            assert_eq!(other.verifier.verify(&sign_link(&keys, "ann", &invitation(false)), NOW_MS), Err(TokenError::Invalid));
+            assert_eq!(other.verifier.verify(&jwt_link(&signer), NOW_MS), Err(TokenError::Invalid));
             let forged = short_link::sign(&other.signing, &Payload { n: Some(7), ..Payload::new("ann", NOW_MS, SAMPLE_LIFETIME) });
             assert_eq!(keys.verify(&forged, NOW_MS), Err(TokenError::Invalid));
         }

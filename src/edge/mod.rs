@@ -60,7 +60,3 @@ pub struct Edge {
     pub events: Arc<Events>,
     pub merges: Arc<Merges>,
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::client_handler as conversation;

@@ -151,11 +151,3 @@ impl Output {
         self.ending.get_or_insert(ending);
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-impl Output {
-    pub fn tell(&mut self, message: &ServerMessage<'_>) {
-        self.send(message)
-    }
-}

@@ -5,7 +5,6 @@
 use bytes::Bytes;
 use metrics::counter;
 use std::collections::VecDeque;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 use tokio::sync::Notify;
@@ -13,10 +12,8 @@ use tokio::sync::Notify;
 use super::schedule::Schedule;
 use crate::interfaces::owners::{Owner, Owners};
 use crate::interfaces::peers::{Lane, NodeId, Peers, Service};
-use crate::interfaces::session::{DeviceMessage, Item, ToOwner};
+use crate::interfaces::session::{Item, ToOwner};
 use crate::ledger::model::ids::ShardId;
-use crate::ledger::model::reply::RequestReply;
-use crate::ledger::model::version::Version;
 use crate::owner::edge_sender::EdgeSender;
 use crate::owner::limits::Limits;
 use crate::owner::registry::Registry;
@@ -37,8 +34,6 @@ pub struct Routes {
     started_at: Instant,
     woken: Notify,
     pending_detaches: Mutex<VecDeque<PendingDetach>>,
-    /// A ledger on this node has switched to rules with requests.
-    has_request_rules: AtomicBool,
 }
 
 struct PendingDetach {
@@ -51,59 +46,23 @@ impl Routes {
     pub fn new(owners: Arc<dyn Owners>, peers: Arc<dyn Peers>, registry: Arc<Registry>, node: String) -> Routes {
         let (me, limits) = (owners.me(), registry.limits());
         let (started_at, woken, pending_detaches) = (clock::monotonic(), Notify::new(), Mutex::default());
-        Routes {
-            owners,
-            peers,
-            registry,
-            limits,
-            node,
-            schedule: Schedule::default(),
-            me,
-            started_at,
-            woken,
-            pending_detaches,
-            has_request_rules: AtomicBool::new(false),
-        }
-    }
-
-    /// Whether every member supports requests. The version of a member that is down may be unknown, but a shard upgrades
-    /// only with the support of all.
-    pub(super) fn accepts_requests(&self) -> bool {
-        self.has_request_rules.load(Relaxed) || self.peers.version() >= Version::REQUESTS
-    }
-
-    /// Checks for the rule switch. This locks the ledgers, so it must not run for each hello.
-    pub(super) fn poll_rule_version(&self) {
-        if !self.has_request_rules.load(Relaxed) {
-            self.has_request_rules.store(self.registry.rule_version() >= Version::REQUESTS, Relaxed);
-        }
+        Routes { owners, peers, registry, limits, node, schedule: Schedule::default(), me, started_at, woken, pending_detaches }
     }
 
     /// Sends a message to an owner. A local owner is called directly on this thread.
     ///
     /// # Errors
-    /// The items that an owner would return when rejecting the message, or the requests in it.
+    /// The items that an owner would return when rejecting the message.
     pub fn send(&self, to: NodeId, sender: &dyn Fn() -> Arc<dyn EdgeSender>, message: ToOwner) -> Result<(), Vec<Item>> {
         if to == self.me {
             return self.registry.take(self.me, sender, message);
         }
-        let version = self.peers.version_of(to);
-        let is_unsupported = |message: &&DeviceMessage| version < Version::REQUESTS && message.is_request();
-        let unsupported = message.messages().iter().filter(is_unsupported).filter_map(DeviceMessage::number);
-        // No campaign can be requested until the upgrade is complete.
-        let responses: Vec<Item> = unsupported.map(|number| Item::Requested { number, reply: RequestReply::Unavailable }).collect();
-        // An older node would drop a message that it cannot decode.
-        if !message.is_supported_by(version) {
-            return Ok(());
-        }
-        let message = message.for_version(version);
-        let envelope = if version.attach_has_send_time() && matches!(message, ToOwner::Attach { .. }) {
+        let envelope = if matches!(message, ToOwner::Attach { .. }) {
             SessionMessage::ToOwnerAt { sent_at_ms: clock::monotonic_ms(), message }
         } else {
             SessionMessage::ToOwner(message)
         };
-        self.peers.tell(to, Lane::Session, Service::Session, Bytes::from(envelope.encode())).map_err(|_| vec![Item::NotNow])?;
-        if responses.is_empty() { Ok(()) } else { Err(responses) }
+        self.peers.tell(to, Lane::Session, Service::Session, Bytes::from(envelope.encode())).map_err(|_| vec![Item::NotNow])
     }
 
     /// Sends `Gone` to the shard's current owner, now or as soon as one is reachable. A new owner needs it too, because
@@ -147,21 +106,5 @@ impl Routes {
     /// Waits for [`Routes::wake`].
     pub async fn woken(&self) {
         self.woken.notified().await;
-    }
-}
-
-// Names of released versions.
-#[doc(hidden)]
-impl Routes {
-    pub fn send_detach(&self, shard: ShardId, _: Owner, gone: ToOwner) {
-        self.detach(shard, gone)
-    }
-
-    pub fn say_goodbye(&self, shard: ShardId, owner: Owner, gone: ToOwner) {
-        self.send_detach(shard, owner, gone)
-    }
-
-    pub fn say_goodbyes(&self) {
-        self.send_queued_detaches()
     }
 }

@@ -83,8 +83,6 @@ impl Serve for SessionService {
 fn attempt_of(message: &ToOwner) -> Option<Attempt> {
     match message {
         ToOwner::Attach { attempt, .. } | ToOwner::Said { attempt, .. } => Some(*attempt),
-        ToOwner::Gone { .. } | ToOwner::Posted { .. } | ToOwner::Renew { .. } | ToOwner::NewToken { .. } | ToOwner::RevokeLinks { .. } => {
-            None
-        }
+        ToOwner::Gone { .. } | ToOwner::Posted { .. } | ToOwner::Renew(_) | ToOwner::NewToken { .. } | ToOwner::RevokeLinks { .. } => None,
     }
 }

@@ -352,13 +352,3 @@ fn too_many_pending() -> Rejection {
 
 #[cfg(test)]
 mod tests;
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::{ClientRequest as Heard, EdgeContext as TellContext, RequestOutcome as Spoken, ShardObservation as Sight};
-#[doc(hidden)]
-impl Session {
-    pub fn say(&mut self, requests: Vec<ClientRequest>, now: Instant, pending_max: usize) -> RequestOutcome {
-        self.submit(requests, now, pending_max)
-    }
-}

@@ -222,8 +222,7 @@ impl SessionHandle {
 
     fn handle_items(&self, session: &mut Session, items: Vec<Item>, now: Instant) -> ConnectionState {
         let mut output = Output::default();
-        let accepts_requests = !session.is_welcomed() && self.routes.accepts_requests();
-        session.take(items, &EdgeContext { node: &self.routes.node, limits: &self.routes.limits, now, accepts_requests }, &mut output);
+        session.take(items, &EdgeContext { node: &self.routes.node, limits: &self.routes.limits, now }, &mut output);
         if session.has_followed_merge() && session.is_adrift() {
             self.release_slot();
             self.shard.store(self.routes.owners.shard_of(session.user()).0, Relaxed);
@@ -319,13 +318,4 @@ enum ConnectionState {
 
 fn count_dropped(reason: &'static str) {
     counter!(names::SESSION_DROPPED_TOTAL, "reason" => reason).increment(1);
-}
-
-// Names of released versions.
-#[doc(hidden)]
-impl SessionHandle {
-    #[must_use]
-    pub fn say(self: &Arc<Self>, requests: Vec<ClientRequest>) -> Vec<Rejection> {
-        self.submit(requests)
-    }
 }

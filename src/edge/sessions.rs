@@ -108,7 +108,6 @@ impl Sessions {
     /// Processes the sessions whose owner changed or whose deadline passed. Returns the delay until the next pass.
     pub async fn maintain_once(&self) -> Duration {
         let (schedule, now_ms) = (&self.routes.schedule, self.routes.ms(clock::monotonic()));
-        self.routes.poll_rule_version();
         let (owners, has_changed) = self.poll_owners();
         let mut due: Vec<_> = schedule.take_waiting().into_iter().filter_map(|id| self.get(id)).collect();
         due.iter().for_each(|handle| handle.stop_waiting());
@@ -201,15 +200,3 @@ impl Drop for OpenSession {
 
 #[cfg(test)]
 mod tests;
-
-// Names of released versions.
-#[doc(hidden)]
-impl Sessions {
-    pub async fn tend(sessions: Weak<Sessions>) {
-        Self::run_maintenance(sessions).await
-    }
-
-    pub async fn tend_once(&self) -> Duration {
-        self.maintain_once().await
-    }
-}

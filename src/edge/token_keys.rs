@@ -109,12 +109,6 @@ impl TokenKeys {
         }
     }
 
-    /// The released name of [`TokenKeys::refresh_requested`].
-    #[doc(hidden)]
-    pub async fn wanted(&self) {
-        self.refresh_requested().await;
-    }
-
     /// Reports that a fetch succeeded or failed, and releases the waiting clients.
     pub fn answered(&self) {
         if let Some(refresh) = &self.refresh {
@@ -123,7 +117,3 @@ impl TokenKeys {
         }
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::{REFRESH_INTERVAL_MIN as ASK_EVERY, RefreshDone as Answered};

@@ -108,7 +108,3 @@ pub(crate) async fn respond_compressed(asset: &Asset, request: &HttpRequest, hea
         }
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::respond as answer;

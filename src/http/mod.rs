@@ -26,21 +26,3 @@ pub mod state;
 pub mod problem;
 #[cfg(test)]
 mod tests;
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::admin::{backup, cluster, health, metrics as figures, replicas};
-#[doc(hidden)]
-pub use self::api::{bulk as many, delivery_responses as delivery_answers, outcomes, publish, responses as answers, user_search, users};
-#[doc(hidden)]
-pub use self::clients::{connect, edge as client_edge, messages, stream};
-#[doc(hidden)]
-pub use self::middleware::{auth, exchange, limits, origin, sender};
-#[doc(hidden)]
-pub use self::request::{body, input};
-#[doc(hidden)]
-pub use self::server::{socket, tls};
-#[doc(hidden)]
-pub use self::spec::{asyncapi, openapi};
-#[doc(hidden)]
-pub use self::views as kit;

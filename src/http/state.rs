@@ -12,10 +12,8 @@ use crate::edge::issued_tokens::{IssuedTokens, Keys};
 pub use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::owners::Owners;
 use crate::interfaces::{Read, ReadError};
-use crate::ledger::model::ids::{ShardId, UserId};
+use crate::ledger::model::ids::UserId;
 use crate::ledger::model::time::Millis;
-use crate::ledger::model::version::Version;
-use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::ledger::{Applied, Command};
 use crate::protocol::api::publish::Notice;
 use crate::protocol::code::Code;
@@ -170,18 +168,6 @@ impl Api {
     /// Returns the keys that sign the tokens which Engage issues.
     pub(super) fn signing_keys(&self) -> Result<Arc<Keys>, Problem> {
         self.tokens.keys().ok_or_else(|| Problem::new(Code::Internal, "the node has no cluster secret"))
-    }
-
-    /// Rejects a request that needs a newer rule version than all nodes support.
-    pub(super) async fn require_version(&self, version: Version) -> Result<(), Problem> {
-        if self.read.common_version() >= version {
-            return Ok(());
-        }
-        // After a restart, this node does not know the version of a member that is down. A shard's rules prove it.
-        match self.read.targeting(ShardId(0), &TargetingQuery::RuleVersion).await? {
-            TargetingReply::RuleVersion(rules) if rules >= version => Ok(()),
-            _ => Err(self.unavailable(CallError::TooNew)),
-        }
     }
 
     pub(super) fn unavailable(&self, error: CallError) -> Problem {

@@ -11,7 +11,6 @@ use rand::RngExt as _;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::api::campaigns::to_problem;
 use super::api::webhooks::NewSecret;
 use super::clients::edge::ClientEdge;
 use super::middleware::exchange::Exchange;
@@ -87,20 +86,14 @@ pub async fn status(
         (status = 403, description = "`forbidden`: the origin is not allowed."),
         (status = 404, description = "`not_found`: `visitors.enabled` is false."),
         (status = 429, description = "`rate_limited`: the address has reached `visitors.per_address`, or the node is overloaded. Retry after `Retry-After`."),
-        (status = 503, description = "`unavailable`: an upgrade is not finished, or a shard has no leader."),
     ),
 )]
-pub async fn create(
-    api: web::Data<Api>,
-    campaigns: web::Data<Campaigns>,
-    clients: web::Data<ClientEdge>,
-    request: HttpRequest,
-) -> Result<HttpResponse, Problem> {
+pub async fn create(api: web::Data<Api>, clients: web::Data<ClientEdge>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let origin = origin::check(&request, &clients.allowed_origins)?;
-    Ok(respond(&origin, "no-store", issue(&api, &campaigns, &request).await))
+    Ok(respond(&origin, "no-store", issue(&api, &request)))
 }
 
-async fn issue(api: &Api, campaigns: &Campaigns, request: &HttpRequest) -> Result<Visitor, Problem> {
+fn issue(api: &Api, request: &HttpRequest) -> Result<Visitor, Problem> {
     let rate = api.visitors.as_ref().ok_or_else(|| Problem::new(Code::NotFound, "visitors are disabled; hint: set visitors.enabled"))?;
     let address = request.extensions().get::<Exchange>().and_then(|exchange| exchange.sender.address);
     let turn_away = |limit: VisitorLimit| {
@@ -114,7 +107,6 @@ async fn issue(api: &Api, campaigns: &Campaigns, request: &HttpRequest) -> Resul
     if let Err(wait) = rate.take(address.unwrap_or(Ipv4Addr::UNSPECIFIED.into()), clock::monotonic()) {
         return Err(turn_away(VisitorLimit::Address).retry_after(wait));
     }
-    campaigns.require_request_rules().await.map_err(|error| to_problem(api, error))?;
     let user = UserId::of_visitor(rng().random()).to_string();
     let token = api.signing_keys()?.sign_visitor(&user, clock::cluster_ms());
     Ok(Visitor { user, token: NewSecret(Secret::new(token)) })

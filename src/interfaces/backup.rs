@@ -75,10 +75,6 @@ pub enum CutError {
     /// Safe to retry.
     #[error("cannot pause all shards for the backup: {0}")]
     Unavailable(String),
-    #[error(
-        "a node runs a release before 0.3.0, so shards are copied one by one, and a user who is merged meanwhile may be missing or duplicated; hint: finish the upgrade"
-    )]
-    OlderRelease,
     #[error("the shard's owner does not have this cut; hint: start again with shard 0 and a new cut")]
     Lost,
 }

@@ -2,8 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::ledger::model::version::Version;
-
 /// The codes of problems. They appear in the API and in metrics, so they never change.
 pub mod codes {
     // Derived from the cluster's state.
@@ -58,17 +56,7 @@ impl HealthProblem {
 
     /// Whether the status lists this problem as advice, and leaves it out of the verdict.
     pub(crate) fn is_warning(&self) -> bool {
-        self.warning_since().is_some()
-    }
-
-    /// Returns the first version that knows this problem as a warning, or `None` if it is not a warning. An older node
-    /// would count the unknown code towards its verdict.
-    pub(crate) fn warning_since(&self) -> Option<Version> {
-        match self.code.as_str() {
-            codes::RETENTION_BEHIND => Some(Version::ELEVENTH),
-            codes::CERTIFICATE_EXPIRING => Some(Version::THIRTEENTH),
-            _ => None,
-        }
+        matches!(self.code.as_str(), codes::RETENTION_BEHIND | codes::CERTIFICATE_EXPIRING)
     }
 
     /// Whether the node that reports this problem gives up its leaderships and gets no new ones.

@@ -147,11 +147,3 @@ pub trait ClusterMetricsSource: Send + Sync {
     /// Returns all members, including this node, in ID order. Each gets the same short timeout.
     async fn of_all(&self) -> Vec<MemberMetrics>;
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::{
-    ClusterMetricsSource as Figures, ConfiguredLimits as Bounds, DiskMetrics as DiskFigures, Latencies as Times,
-    LinkMetrics as LinkFigures, LocalMetrics as Measure, MemberMetrics as MemberFigures, NodeMetrics as NodeFigures,
-    OwnedShardMetrics as OwnedFigures,
-};

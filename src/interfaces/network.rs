@@ -96,10 +96,10 @@ pub trait Network: Peers {
         watch::channel(None).1
     }
 
+    /// Reports that this node has data, and that none of its shards has switched to the oldest rules under which it
+    /// serves. Call before any member is admitted.
+    fn start_unswitched(&self) {}
+
     /// Stops accepting and dialing links, and waits until all links are down.
     async fn stop(&self);
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::IdentityRejection as Unheard;

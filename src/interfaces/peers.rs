@@ -45,21 +45,21 @@ pub enum Service {
     Meta = 6,
     /// The only service available to a node that is not a member yet.
     Join = 7,
-    /// Requests for a node's metrics. Older nodes do not respond.
+    /// Requests for a node's metrics.
     Figures = 8,
-    /// The position of a node's disk, used to detect rollback. Older nodes ignore it.
+    /// The position of a node's disk, used to detect rollback.
     Disk = 9,
-    /// The addresses at which the sender reaches other members. Older nodes ignore it.
+    /// The addresses at which the sender reaches other members.
     Addresses = 10,
-    /// Requests for a node's wall clock. Older nodes do not respond.
+    /// Requests for a node's wall clock.
     Clock = 11,
-    /// Requests for the chunks of a shard, for scheduled backups. Older nodes do not respond.
+    /// Requests for the chunks of a shard, for scheduled backups.
     Backup = 12,
-    /// Requests to ask clients to reconnect. Older nodes do not respond.
+    /// Requests to ask clients to reconnect.
     Shed = 13,
-    /// The problems that a node reports about itself. Older nodes ignore it.
+    /// The problems that a node reports about itself.
     Problems = 14,
-    /// Requests for the names of a node's recent events. Older nodes do not respond.
+    /// Requests for the names of a node's recent events.
     Events = 15,
 }
 
@@ -150,7 +150,3 @@ impl PeerResponder {
         (self.0)(body);
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::PeerResponder as PeerAnswer;

@@ -1,6 +1,5 @@
 //! The reads of a ledger: each [`Query`], its [`Answer`], and its typed method of [`Read`].
 
-use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use async_trait::async_trait;
@@ -13,7 +12,6 @@ use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::reply::PublishReply;
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
 use crate::ledger::model::view::{DeliveryView, EngagementView, FeedState, MergeView, UserView};
 use crate::ledger::outcomes::log::OutcomePart;
 use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
@@ -113,36 +111,6 @@ impl Query {
         }
     }
 
-    /// Continues with the query in a form that an owner of `version` can decode. If there is none, breaks with the
-    /// result to use instead, because the owner would not respond.
-    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
-    pub(crate) fn for_version(&self, version: Version) -> ControlFlow<Result<Answer, ReadError>, Query> {
-        let (needed, fallback) = match self {
-            Query::User(_)
-            | Query::Deliveries { .. }
-            | Query::Engagement { .. }
-            | Query::Outcomes { .. }
-            | Query::OutcomesBeforeOldest(_)
-            | Query::FeedState(_)
-            | Query::Campaigns(..)
-            | Query::Merges(_)
-            | Query::UsersWith { .. } => return ControlFlow::Continue(self.clone()),
-            Query::Responses(shard, query) => {
-                return match query.for_version(version) {
-                    Some(query) => ControlFlow::Continue(Query::Responses(*shard, query)),
-                    None => ControlFlow::Break(Ok(Answer::Responses(ResponseReply::NoStore))),
-                };
-            }
-            Query::TryPublish { engagement, .. } => (engagement.version().max(Version::DRY_RUN_QUERY), Err(ReadError)),
-            Query::MergedInto(_) => (Version::MERGES, Ok(Answer::MergedInto(None))),
-            Query::Past { .. } => (Version::PAST_QUERY, Ok(Answer::Past(PastView::default()))),
-            Query::Export { .. } => (Version::RESPONSE_STORE, Ok(Answer::Export(None))),
-            Query::Assignments { .. } => (Version::WINNERS, Err(ReadError)),
-            Query::Targeting(_, query) => (query.version(), Ok(Answer::Targeting(TargetingReply::Unsupported))),
-        };
-        if version < needed { ControlFlow::Break(fallback) } else { ControlFlow::Continue(self.clone()) }
-    }
-
     /// Does the part of the query that needs the ledger's lock.
     pub(crate) fn look_up(&self, ledger: &Ledger, now: impl FnOnce() -> LedgerTime) -> Result<Lookup, ReadError> {
         Ok(match self {
@@ -177,7 +145,7 @@ impl Query {
                 Lookup::Unlocked(Box::new(move || Answer::Past(past.with_timeline(&outcomes, &user, &id))))
             }
             // The response store is outside the ledger, so a shard answers this query itself.
-            Query::Responses(..) => Lookup::Ready(Answer::Responses(ResponseReply::NoStore)),
+            Query::Responses(..) => return Err(ReadError),
             Query::Export { user, after } => {
                 let state = if *after == 0 { ledger.user_state(user) } else { None };
                 let (outcomes, user, after) = (ledger.outcomes().clone(), user.clone(), *after);
@@ -213,12 +181,6 @@ pub trait Read: Send + Sync {
     fn outcomes_changed(&self) -> watch::Receiver<u64>;
     /// Returns the status of the shards on this node.
     fn status(&self) -> Vec<ShardStatus>;
-
-    /// Returns the newest rule version that all members support.
-    #[doc(hidden)]
-    fn common_version(&self) -> Version {
-        Version::NEWEST
-    }
 
     /// Answers one query. Callers use the typed methods below, because another node may lower a query's `limit`.
     async fn query(&self, query: &Query) -> Result<Answer, ReadError>;
@@ -289,9 +251,9 @@ pub trait Read: Send + Sync {
     }
 
     /// Returns a page of what the ledger holds about a user, starting after the outcome `after`. The first page starts
-    /// after 0. Returns `None` if the shard's owner is too old to export users.
-    async fn export(&self, user: &UserId, after: u64) -> Result<Option<ExportPage>, ReadError> {
-        ask!(self, Query::Export { user: user.clone(), after }, Answer::Export).map(|page| page.map(|page| *page))
+    /// after 0.
+    async fn export(&self, user: &UserId, after: u64) -> Result<ExportPage, ReadError> {
+        ask!(self, Query::Export { user: user.clone(), after }, Answer::Export)?.map(|page| *page).ok_or(ReadError)
     }
 
     /// See [`crate::ledger::storage::snapshot::View::assignments`].

@@ -13,8 +13,8 @@ use crate::ledger::model::effect::Action;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{ConnectionId, DeviceId, EngagementId, ShardId, UserId};
 use crate::ledger::model::reply::{AckReply, RequestReply};
+use crate::ledger::model::retired::Retired;
 use crate::ledger::model::time::{LedgerTime, Millis};
-use crate::ledger::model::version::Version;
 use crate::ledger::model::window::Window;
 use crate::ledger::targeting::tags::Tags;
 
@@ -33,19 +33,10 @@ pub enum DeviceMessage {
         ack: Ack,
         number: u64,
     },
-    /// A dismiss from or to a node before rule version 8. Numbered like `Ack`.
-    Dismiss {
-        key: Key,
-        number: u64,
-    },
+    Dismiss(Retired),
     Visible(Visibility),
     Seen(EngagementId),
-    /// A `Dismiss` that carries the user's data.
-    DismissWithData {
-        key: Key,
-        data: Payload,
-        number: u64,
-    },
+    DismissWithData(Retired),
     /// Not retried by the edge or the owner. The client repeats it until the grant arrives.
     Defer(Defer),
     /// A request for a campaign. Numbered like `Ack`.
@@ -66,74 +57,24 @@ impl DeviceMessage {
         DeviceMessage::Ack { ack: Ack::dismiss(key, data), number: 0 }
     }
 
-    /// Returns whether a node of `version` can decode the message, after a downgrade if necessary.
-    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
-    fn is_supported_by(&self, version: Version) -> bool {
-        match self {
-            DeviceMessage::Defer(_) => version.defers_deliveries(),
-            DeviceMessage::Request { .. } => version >= Version::REQUESTS,
-            DeviceMessage::Used | DeviceMessage::Idle(_) => version >= Version::USE_REPORTS,
-            DeviceMessage::Ack { .. }
-            | DeviceMessage::Dismiss { .. }
-            | DeviceMessage::Visible(_)
-            | DeviceMessage::Seen(_)
-            | DeviceMessage::DismissWithData { .. } => true,
-        }
-    }
-
-    /// Downgrades the message for a node of `version`.
-    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
-    fn downgrade(&mut self, version: Version) {
-        match self {
-            DeviceMessage::Visible(visibility) => *visibility = visibility.for_version(version),
-            _ if version >= Version::OFFLINE_ANSWERS => {}
-            DeviceMessage::Defer(defer) => defer.missing_step = 0,
-            DeviceMessage::Ack { ack, number } if ack.is_dismiss => {
-                let key = ack.key();
-                let number = *number;
-                *self = match ack.data.take().filter(|_| version.accepts_extended_device_messages()) {
-                    Some(data) => DeviceMessage::DismissWithData { key, data, number },
-                    None => DeviceMessage::Dismiss { key, number },
-                };
-            }
-            DeviceMessage::Ack { ack, .. } => ack.revision = 0,
-            DeviceMessage::Dismiss { .. }
-            | DeviceMessage::Seen(_)
-            | DeviceMessage::DismissWithData { .. }
-            | DeviceMessage::Request { .. }
-            | DeviceMessage::Used
-            | DeviceMessage::Idle(_) => {}
-        }
-    }
-
     /// Returns the number of a message that expects a response.
     #[must_use]
     pub fn number(&self) -> Option<u64> {
         match self {
-            DeviceMessage::Ack { number, .. }
-            | DeviceMessage::Dismiss { number, .. }
-            | DeviceMessage::DismissWithData { number, .. }
-            | DeviceMessage::Request { number, .. } => Some(*number),
-            DeviceMessage::Visible(_) | DeviceMessage::Seen(_) | DeviceMessage::Defer(_) | DeviceMessage::Used | DeviceMessage::Idle(_) => {
-                None
-            }
+            DeviceMessage::Ack { number, .. } | DeviceMessage::Request { number, .. } => Some(*number),
+            _ => None,
         }
     }
 
     /// Sets the number of a message that expects a response. Other messages are unchanged.
     pub fn set_number(&mut self, new: u64) {
-        if let DeviceMessage::Ack { number, .. }
-        | DeviceMessage::Dismiss { number, .. }
-        | DeviceMessage::DismissWithData { number, .. }
-        | DeviceMessage::Request { number, .. } = self
-        {
+        if let DeviceMessage::Ack { number, .. } | DeviceMessage::Request { number, .. } = self {
             *number = new;
         }
     }
 
     /// Whether this is a request for a campaign.
-    #[must_use]
-    pub fn is_request(&self) -> bool {
+    pub(crate) fn is_request(&self) -> bool {
         matches!(self, DeviceMessage::Request { .. })
     }
 
@@ -145,32 +86,13 @@ impl DeviceMessage {
     /// Returns the delivery that is acked or dismissed.
     #[must_use]
     pub fn key(&self) -> Option<Key> {
-        match self {
-            DeviceMessage::Ack { ack, .. } => Some(ack.key()),
-            DeviceMessage::Dismiss { key, .. } | DeviceMessage::DismissWithData { key, .. } => Some(key.clone()),
-            DeviceMessage::Request { .. }
-            | DeviceMessage::Visible(_)
-            | DeviceMessage::Seen(_)
-            | DeviceMessage::Defer(_)
-            | DeviceMessage::Used
-            | DeviceMessage::Idle(_) => None,
-        }
+        if let DeviceMessage::Ack { ack, .. } = self { Some(ack.key()) } else { None }
     }
 
     /// Converts an ack or dismiss into a ledger command. Returns `None` for other messages.
     #[must_use]
     pub fn command(self, user: UserId, by: By) -> Option<Command> {
-        Some(match self {
-            DeviceMessage::Ack { ack, .. } => Command::Ack { user, by, ack },
-            DeviceMessage::Dismiss { key: Key { id, window }, .. } => Command::Dismiss { user, by, id, window },
-            DeviceMessage::DismissWithData { key, data, .. } => Command::DismissWithData { user, by, key, data },
-            DeviceMessage::Visible(_)
-            | DeviceMessage::Seen(_)
-            | DeviceMessage::Defer(_)
-            | DeviceMessage::Request { .. }
-            | DeviceMessage::Used
-            | DeviceMessage::Idle(_) => return None,
-        })
+        if let DeviceMessage::Ack { ack, .. } = self { Some(Command::Ack { user, by, ack }) } else { None }
     }
 
     /// Returns the length of the message's data.
@@ -178,14 +100,7 @@ impl DeviceMessage {
     pub fn data_bytes(&self) -> usize {
         match self {
             DeviceMessage::Ack { ack, .. } => ack.data.as_ref().map_or(0, |data| data.0.len()),
-            DeviceMessage::DismissWithData { data, .. } => data.0.len(),
-            DeviceMessage::Dismiss { .. }
-            | DeviceMessage::Visible(_)
-            | DeviceMessage::Seen(_)
-            | DeviceMessage::Defer(_)
-            | DeviceMessage::Request { .. }
-            | DeviceMessage::Used
-            | DeviceMessage::Idle(_) => 0,
+            _ => 0,
         }
     }
 }
@@ -195,21 +110,44 @@ impl DeviceMessage {
 pub enum ToOwner {
     /// Attaches a connection. `said` holds its pending messages. They are applied after a first hello. On a re-attach,
     /// acks come first, so that they are committed before the ledger decides what to offer.
-    Attach { user: UserId, attempt: Attempt, attach: Box<Attach>, said: Vec<DeviceMessage> },
+    Attach {
+        user: UserId,
+        attempt: Attempt,
+        attach: Box<Attach>,
+        said: Vec<DeviceMessage>,
+    },
     /// Messages from a connected device, in order.
-    Said { user: UserId, attempt: Attempt, said: Vec<DeviceMessage> },
+    Said {
+        user: UserId,
+        attempt: Attempt,
+        said: Vec<DeviceMessage>,
+    },
     /// A connection ended. Includes the device, because the ledger may still have a connection that the actor has
     /// already dropped.
-    Gone { user: UserId, device: DeviceId, attempt: Attempt, departure: Departure },
+    Gone {
+        user: UserId,
+        device: DeviceId,
+        attempt: Attempt,
+        departure: Departure,
+    },
     /// Messages that a device posted outside its connection. None of them expects a response.
-    Posted { user: UserId, device: DeviceId, said: Vec<DeviceMessage> },
-    /// A device posted a new token, which extends its connection, if any. Sent by or to nodes that do not support
-    /// `NewToken`.
-    Renew { user: UserId, device: DeviceId, expires_at_ms: u64 },
-    /// Like `Renew`, with all of the token's claims.
-    NewToken { user: UserId, device: DeviceId, token: NewToken },
+    Posted {
+        user: UserId,
+        device: DeviceId,
+        said: Vec<DeviceMessage>,
+    },
+    Renew(Retired),
+    /// A device posted a new token, which extends its connection, if any.
+    NewToken {
+        user: UserId,
+        device: DeviceId,
+        token: NewToken,
+    },
     /// Passes a revocation to the connections of `user`'s links.
-    RevokeLinks { user: UserId, revocation: LinkRevocation },
+    RevokeLinks {
+        user: UserId,
+        revocation: LinkRevocation,
+    },
 }
 
 /// The sign-out or erasure of a merged ID. Its ledger cannot close its links' connections, which have moved to the
@@ -238,9 +176,9 @@ impl ToOwner {
             | ToOwner::Said { user, .. }
             | ToOwner::Gone { user, .. }
             | ToOwner::Posted { user, .. }
-            | ToOwner::Renew { user, .. }
             | ToOwner::NewToken { user, .. }
             | ToOwner::RevokeLinks { user, .. } => user,
+            ToOwner::Renew(retired) => match *retired {},
         }
     }
 
@@ -251,54 +189,7 @@ impl ToOwner {
             ToOwner::Attach { said: messages, .. } | ToOwner::Said { said: messages, .. } | ToOwner::Posted { said: messages, .. } => {
                 messages
             }
-            ToOwner::Gone { .. } | ToOwner::Renew { .. } | ToOwner::NewToken { .. } | ToOwner::RevokeLinks { .. } => &[],
-        }
-    }
-}
-
-impl ToOwner {
-    /// Returns whether a node of `version` can decode the result of [`ToOwner::for_version`].
-    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
-    pub(crate) fn is_supported_by(&self, version: Version) -> bool {
-        match self {
-            ToOwner::RevokeLinks { .. } => version >= Version::REQUESTS,
-            ToOwner::Attach { .. }
-            | ToOwner::Said { .. }
-            | ToOwner::Gone { .. }
-            | ToOwner::Posted { .. }
-            | ToOwner::Renew { .. }
-            | ToOwner::NewToken { .. } => true,
-        }
-    }
-
-    /// Downgrades the message for an older node, which loses the fields and messages that the node does not support.
-    #[must_use]
-    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
-    pub fn for_version(mut self, version: Version) -> ToOwner {
-        if version >= Version::NEWEST {
-            return self;
-        }
-        match &mut self {
-            ToOwner::Attach { said: messages, .. } | ToOwner::Said { said: messages, .. } | ToOwner::Posted { said: messages, .. } => {
-                messages.retain(|message| message.is_supported_by(version));
-                messages.iter_mut().for_each(|message| message.downgrade(version));
-            }
-            ToOwner::Gone { departure, .. } => *departure = departure.for_version(version),
-            ToOwner::Renew { .. } | ToOwner::NewToken { .. } | ToOwner::RevokeLinks { .. } => {}
-        }
-        match self {
-            ToOwner::NewToken { user, device, token } if !version.forwards_whole_token() => {
-                ToOwner::Renew { user, device, expires_at_ms: token.expires_at_ms }
-            }
-            ToOwner::Attach { user, attempt, attach, said: messages } => {
-                ToOwner::Attach { user, attempt, attach: Box::new(attach.for_version(version)), said: messages }
-            }
-            ToOwner::Said { .. }
-            | ToOwner::Gone { .. }
-            | ToOwner::Posted { .. }
-            | ToOwner::Renew { .. }
-            | ToOwner::NewToken { .. }
-            | ToOwner::RevokeLinks { .. } => self,
+            ToOwner::Gone { .. } | ToOwner::Renew(_) | ToOwner::NewToken { .. } | ToOwner::RevokeLinks { .. } => &[],
         }
     }
 
@@ -332,36 +223,61 @@ pub struct ToEdge {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Item {
     /// The hello was accepted. `acks` has one reply per ack and dismiss that the ledger received, in order.
-    Welcome { window: Window, at: LedgerTime, acks: Vec<AckReply> },
+    Welcome {
+        window: Window,
+        at: LedgerTime,
+        acks: Vec<AckReply>,
+    },
     /// A re-attach was accepted. The items that the connection missed follow.
     Resumed,
     /// The attach was rejected, and the connection ends.
-    Refused { why: AttachRefused, acks: Vec<AckReply> },
+    Refused {
+        why: AttachRefused,
+        acks: Vec<AckReply>,
+    },
     /// The owner cannot serve this attempt. The edge re-attaches after a backoff or to another owner.
     NotNow,
     /// The response to an ack or dismiss.
-    Answer { number: u64, reply: AckReply },
+    Answer {
+        number: u64,
+        reply: AckReply,
+    },
     /// An ack, dismiss or request was rejected because the user's queue is full.
-    NotTaken { number: u64 },
+    NotTaken {
+        number: u64,
+    },
     /// The device posted an ack or dismiss outside its connection and already has the response. The edge only updates
     /// its record of held deliveries.
-    Noted { key: Key, step: u32, hold: Hold },
+    Noted {
+        key: Key,
+        step: u32,
+        hold: Hold,
+    },
     /// A ledger effect.
     Do(Action),
     /// A fire-and-forget engagement.
-    Notice { id: EngagementId, payload: Payload, at: LedgerTime },
-    /// The device posted a new token with this expiry.
-    Renew { expires_at_ms: u64 },
-    /// Like `Renew`, with all of the token's claims.
+    Notice {
+        id: EngagementId,
+        payload: Payload,
+        at: LedgerTime,
+    },
+    Renew(Retired),
+    /// The device posted a new token.
     NewToken(NewToken),
     /// The device posted a visibility change. The owner reports it to the ledger.
     Visible(Visibility),
     /// Nothing is waiting for this hello, so the client may be welcomed before its commit. A `Welcome` still follows.
-    EarlyWelcome { window: Window, at: LedgerTime },
+    EarlyWelcome {
+        window: Window,
+        at: LedgerTime,
+    },
     /// Another device could show this one's deliveries. If this one holds any, it must prove that it is still there.
     Probe,
     /// The response to a request for a campaign.
-    Requested { number: u64, reply: RequestReply },
+    Requested {
+        number: u64,
+        reply: RequestReply,
+    },
     /// The ID of this link was merged into the given user. The edge attaches the connection to that user.
     FollowMerge(UserId),
     /// Closes the connection if its link is revoked.
@@ -396,7 +312,3 @@ pub enum AttachRefused {
     /// The user was merged into another ID. The acks were applied to that ID.
     Merged,
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::DeviceMessage as Said;

@@ -16,7 +16,7 @@ pub enum ShedError {
     #[error("the node is unreachable; hint: check `engage status`")]
     Unreachable,
     /// The node may have closed the connections. A link reports an unknown service in the same way as a timeout.
-    #[error("the node did not respond; hint: nodes that run an older version cannot shed connections, so finish any upgrade first")]
+    #[error("the node did not respond; hint: run engage status")]
     NoResponse,
 }
 

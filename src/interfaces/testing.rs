@@ -1,6 +1,5 @@
 //! An in-memory ledger for tests, called and read directly without Raft.
 
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard};
 
 use async_trait::async_trait;
@@ -12,7 +11,6 @@ use super::{Read, ReadError, ShardStatus};
 use crate::ledger::model::engagement::{Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::reads::query::TargetingReply;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply, StoreUsage};
 use crate::ledger::{Applied, Command, Ledger};
 
@@ -40,25 +38,17 @@ pub fn shard_of(user: &UserId, shard_count: u16) -> ShardId {
     ShardId(u16::try_from(user.as_str().len()).unwrap() % shard_count)
 }
 
-/// Implements [`Read`] over a [`Source`]. Like an older owner, it has no exports, targeting or response store.
+/// Implements [`Read`] over a [`Source`]. Its response store is always empty.
 pub struct FakeShards<S> {
     pub source: S,
     pub shard_count: u16,
     pub status: Vec<ShardStatus>,
-    /// Reports the usage of an empty response store. Scans still fail.
-    pub reports_empty_store: AtomicBool,
     pub outcomes_changed: watch::Sender<u64>,
 }
 
 impl<S> FakeShards<S> {
     pub fn new(source: S, shard_count: u16) -> FakeShards<S> {
-        FakeShards {
-            source,
-            shard_count,
-            status: Vec::new(),
-            reports_empty_store: AtomicBool::new(false),
-            outcomes_changed: watch::Sender::new(0),
-        }
+        FakeShards { source, shard_count, status: Vec::new(), outcomes_changed: watch::Sender::new(0) }
     }
 }
 
@@ -116,12 +106,10 @@ impl<S: Source> Read for FakeShards<S> {
 
     async fn query(&self, query: &Query) -> Result<Answer, ReadError> {
         match query {
-            Query::Export { .. } => Ok(Answer::Export(None)),
-            Query::Targeting(..) => Ok(Answer::Targeting(TargetingReply::Unsupported)),
-            Query::Responses(_, ResponseQuery::Usage) if self.reports_empty_store.load(Ordering::Relaxed) => {
+            Query::Responses(_, ResponseQuery::Usage | ResponseQuery::UnarchivedUsage) => {
                 Ok(Answer::Responses(ResponseReply::Usage(StoreUsage::default())))
             }
-            Query::Responses(..) => Ok(Answer::Responses(ResponseReply::NoStore)),
+            Query::Responses(..) => Ok(Answer::Responses(ResponseReply::Page { responses: Vec::new(), next: None })),
             _ => self.source.answer(query),
         }
     }

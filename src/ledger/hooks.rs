@@ -156,7 +156,7 @@ pub(super) fn on_shown(user: &mut User, context: &mut Context<'_>, index: usize,
 
 pub(super) fn on_dismiss(context: &mut Context<'_>, delivery: &mut Delivery) {
     delivery.clear_missing(context, delivery.step);
-    let is_first_showing = !delivery.is_seen() && context.settings.version.dismiss_counts_as_seen();
+    let is_first_showing = !delivery.is_seen();
     context.campaigns.count(&delivery.content, |totals| totals.shown += i64::from(is_first_showing));
 }
 

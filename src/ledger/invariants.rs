@@ -166,7 +166,7 @@ impl Ledger {
         let limits = user.buffer_limits(settings);
         ensure(user.buffered_count() <= limits.deliveries_max, || "the buffer exceeds its delivery limit".to_string())?;
         ensure(user.buffered_bytes() <= limits.bytes_max, || "the buffer exceeds its size limit".to_string())?;
-        let records = user.records_count(settings.version);
+        let records = user.records_count();
         ensure(records <= settings.records_max as usize, || format!("{records} stored deliveries exceed the record limit"))?;
         ensure(user.devices.len() <= 2 * settings.devices_max as usize, || "there are too many devices".to_string())?;
         let priorities: Vec<_> = user.buffer.iter().map(|delivery| (-i16::from(delivery.content.priority()), delivery.sequence)).collect();
@@ -280,7 +280,3 @@ impl Ledger {
         Ok(())
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::InvariantViolation as Broken;

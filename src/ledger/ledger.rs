@@ -230,7 +230,3 @@ impl Ledger {
         self.outcomes.spilled(copies);
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use super::advance::{ADVANCE_USERS_MAX, SWEPT_USERS_MAX};

@@ -77,32 +77,16 @@ pub mod responses;
 pub mod campaign;
 pub mod user;
 pub mod capacity;
-pub(crate) mod features;
+pub mod features;
 mod hooks;
 pub mod merge;
 pub mod storage;
 #[expect(clippy::module_inception, reason = "`Ledger` is the main type of this module")]
 pub mod ledger;
-pub(crate) mod apply;
-pub(crate) mod reads;
+pub mod apply;
+pub mod reads;
 pub mod invariants;
 
 pub use ledger::Ledger;
 pub use model::command::Command;
 pub use model::reply::{Applied, Reply};
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::{
-    apply::advance,
-    campaign::{registry as campaigns, tags, totals},
-    model::{command, effect, engagement, ids, limits, reply, time, version, view, window},
-    outcomes::{log as outcome_log, outcome, past, readers},
-    reads::search,
-    storage::{notes, snapshot},
-    user::profile as person,
-};
-#[doc(hidden)]
-pub mod privacy {
-    pub use super::reads::export;
-}

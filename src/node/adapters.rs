@@ -17,9 +17,8 @@ use crate::cluster::wall_clocks::WallClocks;
 use crate::edge::connections::Connections;
 use crate::interfaces::ProposeError;
 use crate::interfaces::network::{LinkUp, LinkWatch};
-use crate::interfaces::peers::{NodeId, Peers};
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
-use crate::ledger::model::version::Version;
 use crate::owner::registry::Registry;
 use crate::shard::{ChangeError, Leave, Members, Shards};
 
@@ -29,7 +28,6 @@ const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Implements [`MetaLog`] for the metadata group.
 pub(super) struct GroupLog {
     pub(super) shards: Arc<Shards>,
-    pub(super) peers: Arc<dyn Peers>,
 }
 
 #[async_trait]
@@ -42,11 +40,6 @@ impl MetaLog for GroupLog {
 
     fn leading(&self) -> watch::Receiver<Option<u64>> {
         self.shards.meta().leading()
-    }
-
-    fn version(&self) -> Version {
-        // The version of a member that is down may be unknown, but a shard upgrades only with the support of all.
-        self.peers.version().max(self.shards.version())
     }
 
     fn may_need_vote_of(&self, node: NodeId) -> bool {

@@ -81,7 +81,7 @@ struct BootstrapNode {
     name: String,
     uuid: String,
     advertised: Bytes,
-    /// `None` if the node has not reported its settings yet, or runs an earlier version.
+    /// `None` if the node has not reported its settings yet.
     settings: Option<Settings>,
 }
 

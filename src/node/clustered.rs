@@ -93,7 +93,7 @@ impl Clustered {
     /// Starts the components and connects to previously known members.
     pub(super) fn start(config: &Config, components: &ClusterParts) -> Clustered {
         let ClusterParts { links, directory, shards, runtime, .. } = components;
-        let log = Arc::new(GroupLog { shards: Arc::clone(shards), peers: links.clone() });
+        let log = Arc::new(GroupLog { shards: Arc::clone(shards) });
         let membership = Membership::new(MembershipParts {
             cluster_id: shards.cluster_id().to_owned(),
             directory: Arc::clone(directory),

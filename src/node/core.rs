@@ -149,7 +149,7 @@ impl NodeCore {
         let ClusterParts { shards, registry, sessions, connections, runtime, .. } = components;
         let mut api = Api::new(wiring::api(config, &clustered));
         api.sso = Sso::new(config).map(Arc::new);
-        api.key_sessions = KeySessions::new(config, &shards.identity().cluster_id, clustered.links.clone());
+        api.key_sessions = KeySessions::new(config, &shards.identity().cluster_id);
         api.manual_url = config.http.manual_url.clone();
         api.public_url = config.http.public_url().map(str::to_owned);
         api.editors_create_links = config.auth.editors_create_links;
@@ -390,6 +390,9 @@ async fn start_components(
     let mut shards_config = wiring::shards_config(config);
     tune(&mut shards_config.tuning);
     let shards = Shards::start(shards_config, home, ports, runtime.clone()).await?;
+    if shards.is_unswitched() {
+        links.start_unswitched();
+    }
     let (group, me) = (Arc::downgrade(&shards), shards.node_id());
     directory.ask_for_own_vote(move || {
         let members = group.upgrade().and_then(|shards| shards.meta().members());
@@ -416,7 +419,3 @@ async fn start_components(
     let users: Arc<dyn Users> = registry.clone();
     Ok((ClusterParts { links, disks, directory, shards, registry, sessions, connections, users, runtime }, limits))
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::{CoreInputs as Foundation, JoinTransport as Guest, NodeCore as Inner};

@@ -120,7 +120,6 @@ fn parse<T: DeserializeOwned>(text: &[u8]) -> io::Result<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::known_disks::HistorySupport;
     use crate::interfaces::peers::NodeId;
 
     #[tokio::test(start_paused = true)]
@@ -131,12 +130,12 @@ mod tests {
         let original = |sync_count| DiskState { run: EdgeId(30), began_at: 1, sync_count };
         let copy = DiskState { run: EdgeId(31), began_at: 41, sync_count: 0 };
         tokio::spawn(file.clone().persist_peers(Arc::clone(&disks)));
-        disks.admit(member, original(40), HistorySupport::Recorded);
+        disks.admit(member, original(40));
         // Reject the copy just before the periodic write, which would record too old a state.
         tokio::time::sleep(WRITE_INTERVAL - Duration::from_millis(50)).await;
         disks.refused_second_run();
         tokio::time::sleep(Duration::from_millis(100)).await;
-        disks.admit(member, original(45), HistorySupport::Recorded);
+        disks.admit(member, original(45));
         tokio::time::sleep(WRITE_INTERVAL / 5).await;
         let restarted = file.read_peers(EdgeId(2));
         assert!(restarted.check(member, copy).is_err());

@@ -12,7 +12,6 @@ use tokio::time::MissedTickBehavior;
 use super::clustered::Clustered;
 use super::shard_runtime::ShardRuntime;
 use crate::cluster::links::Links;
-use crate::cluster::meta::group::Meta;
 use crate::shard::Shards;
 use crate::telemetry;
 
@@ -23,19 +22,12 @@ const UPKEEP_EVERY_POLLS: u32 = 10;
 /// The log has the cause.
 pub(super) fn spawn(threads: &ShardRuntime, shards: &Arc<Shards>, links: &Arc<Links>, clustered: &Clustered) -> watch::Receiver<bool> {
     let (failed, receiver) = watch::channel(false);
-    let meta = Arc::clone(clustered.directory.meta());
     let has_rejected_settings = Arc::clone(&clustered.has_rejected_settings);
-    threads.spawn(supervise(Arc::downgrade(shards), Arc::clone(links), meta, has_rejected_settings, failed));
+    threads.spawn(supervise(Arc::downgrade(shards), Arc::clone(links), has_rejected_settings, failed));
     receiver
 }
 
-async fn supervise(
-    shards: Weak<Shards>,
-    links: Arc<Links>,
-    meta: Arc<Meta>,
-    has_rejected_settings: Arc<AtomicBool>,
-    failed: watch::Sender<bool>,
-) {
+async fn supervise(shards: Weak<Shards>, links: Arc<Links>, has_rejected_settings: Arc<AtomicBool>, failed: watch::Sender<bool>) {
     let mut ticks = tokio::time::interval(POLL_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     for tick in 0_u32.. {
@@ -48,7 +40,7 @@ async fn supervise(
         if !shards.is_sound() || has_rejected_settings.load(Ordering::Relaxed) {
             failed.send_if_modified(|failed| !std::mem::replace(failed, true));
         }
-        links.require(shards.version().max(meta.state().version()));
+        links.require(shards.version());
     }
 }
 

@@ -126,7 +126,7 @@ fn ledger_settings(config: &Config) -> Settings {
         devices_max: limits.connections_per_user,
         outcomes_max: limits.outcomes_per_shard,
         ledger_bytes_max: super::memory::ledger_limit(config),
-        version: Version::RELEASED,
+        version: Version::FIRST,
         outcomes_keep: Millis(config.outcomes.keep.ms()),
         outcomes_bytes_max: outcomes_bytes(config) / u64::from(cluster.shards),
         omits_repeated_offers: !config.outcomes.repeated_offers,

@@ -281,19 +281,3 @@ impl AttachedConnections {
         self.all.is_empty()
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::{PendingReattach as SentBack, reattach_request as not_now};
-#[doc(hidden)]
-impl AttachedConnection {
-    pub fn tell(&self, items: Vec<Item>) -> Result<(), NotDelivered> {
-        self.send(items)
-    }
-}
-#[doc(hidden)]
-impl PendingReattach {
-    pub fn tell(self) -> Option<PendingReattach> {
-        self.send()
-    }
-}

@@ -30,7 +30,6 @@ use crate::interfaces::{EffectSink, Propose, ProposeError, Read};
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::engagement::{Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
-use crate::ledger::model::version::Version;
 use crate::ledger::{Applied, Command, Reply};
 use crate::telemetry::names;
 use crate::telemetry::traces::Commit;
@@ -146,9 +145,6 @@ impl Registry {
                 self.force_send(&user, ToUser::Gone { device, attempt, departure }).map_err(|_| vec![Item::NotNow])
             }
             ToOwner::Posted { user, device, said: messages } => self.send_if_running(&user, ToUser::Posted { device, said: messages }),
-            ToOwner::Renew { user, device, expires_at_ms } => {
-                self.send_if_running(&user, ToUser::Renew { device, item: Item::Renew { expires_at_ms } })
-            }
             ToOwner::NewToken { user, device, token } => self.send_if_running(&user, ToUser::Renew { device, item: Item::NewToken(token) }),
             ToOwner::RevokeLinks { user, revocation } => self.send_if_running(&user, ToUser::RevokeLinks(Box::new(revocation))),
         }
@@ -172,12 +168,6 @@ impl Registry {
     #[must_use]
     pub fn limits(&self) -> Arc<Limits> {
         Arc::clone(&self.shared.limits)
-    }
-
-    /// See [`Propose::rule_version`].
-    #[must_use]
-    pub fn rule_version(&self) -> Version {
-        self.shared.propose.rule_version()
     }
 
     /// Whether the user's mailbox is empty.
@@ -571,14 +561,3 @@ impl OwnedShards {
 
 #[cfg(test)]
 mod tests;
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::ClusterUsers as Everyone;
-#[doc(hidden)]
-impl Registry {
-    #[must_use]
-    pub fn reign_over(&self, user: &UserId) -> (ShardId, Option<u64>) {
-        self.shard_and_term(user)
-    }
-}

@@ -56,10 +56,6 @@ impl SessionMessage {
     }
 }
 
-// Names of released versions.
-#[doc(hidden)]
-pub use self::DecodeError as NotReadable;
-
 #[cfg(test)]
 mod tests {
     use super::*;

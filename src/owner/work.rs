@@ -236,16 +236,3 @@ impl StepOutput {
 fn is_end(item: &Item) -> bool {
     matches!(item, Item::Refused { .. } | Item::NotNow | Item::FollowMerge(_) | Item::Do(Action::Close(_)))
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::{
-    AttachResponse as AttachWord, CommandResult as Decided, ConnectionItems as Part, PostingDevice as Poster, QueuedCommand as Work,
-    ReplyGuard as Errand, ReplyTo as Asker, StepOutput as Step,
-};
-#[doc(hidden)]
-impl StepOutput {
-    pub fn tell(&mut self, connection: ConnectionId, item: Item) {
-        self.send(connection, item)
-    }
-}

@@ -72,10 +72,6 @@ impl<'de> Visitor<'de> for PortabilityCheck {
     }
 }
 
-// Names of released versions.
-#[doc(hidden)]
-pub use self::is_portable as is_sound;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -30,7 +30,3 @@ pub mod api;
 mod fuzz_checks;
 
 pub use crate::ledger::model::duration;
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::rejection as refusal;

@@ -46,7 +46,3 @@ impl Rejection {
         self
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::Rejection as Refusal;

@@ -48,12 +48,10 @@ pub struct Welcome<'a> {
     pub max_in_flight: u16,
     /// One response per ack of the hello, in order.
     pub acks: &'a [(AckResponse, Option<i64>)],
-    /// The same for its dismissals. `None` if they were ignored, because the shard has not been upgraded yet.
-    pub dismissals: Option<&'a [(AckResponse, Option<i64>)]>,
+    /// The same for its dismissals.
+    pub dismissals: &'a [(AckResponse, Option<i64>)],
     /// `views.link_schemes`. The configuration admits no character that needs escaping.
     pub link_schemes: &'a [String],
-    /// Whether every node supports `request`.
-    pub accepts_requests: bool,
 }
 
 /// The response to an ack.
@@ -240,13 +238,8 @@ fn write_welcome(object: &mut Object<'_>, welcome: &Welcome<'_>) {
         object.list("link_schemes", welcome.link_schemes, |scheme, out| out.extend(["\"", scheme, "\""]));
     }
     let write = |(response, reference): &(AckResponse, Option<i64>), out: &mut String| response.message(*reference).write(out);
-    let features: &[&str] = match welcome.dismissals {
-        Some(_) if welcome.accepts_requests => &["dismissals", "request"],
-        Some(_) => &["dismissals"],
-        None => &[],
-    };
-    object.list("features", features, |feature, out| out.extend(["\"", feature, "\""]));
-    object.list("dismissals", welcome.dismissals.unwrap_or_default(), write);
+    object.list("features", &["dismissals", "request"], |feature, out| out.extend(["\"", feature, "\""]));
+    object.list("dismissals", welcome.dismissals, write);
     object.list("acks", welcome.acks, write);
 }
 
@@ -378,7 +371,3 @@ fn withdraw_reason(reason: WithdrawReason) -> &'static str {
 
 #[cfg(test)]
 mod tests;
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::AckResponse as Answer;

@@ -34,15 +34,6 @@ const LISTED_WARNING: &str =
     "a `listed` audience is empty until users are added; hint: a campaign's `totals.listed` is the size of its list";
 const TAGS_WARNING: &str = "the audience tests token tags, which are known only while a user is connected, so more or fewer users may match once they connect; hint: store the values as attributes, and test them with `match`";
 
-/// Why the shards could not be sampled.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum SampleError {
-    #[error("a shard's owner runs a version that cannot sample users")]
-    Unsupported,
-    #[error(transparent)]
-    Read(#[from] ReadError),
-}
-
 /// The number of known users in the cluster.
 pub(crate) struct KnownUsers {
     pub count: u64,
@@ -75,7 +66,7 @@ pub(crate) struct ListedAttribute {
 }
 
 /// Estimates how many known users are in an audience and its rollout.
-pub(crate) async fn estimate(read: &dyn Read, audience: &Audience, rollout: Option<u16>) -> Result<Estimate, SampleError> {
+pub(crate) async fn estimate(read: &dyn Read, audience: &Audience, rollout: Option<u16>) -> Result<Estimate, ReadError> {
     let samples = sample_shards(read, &SampleTopic::Audience(audience.clone()), ESTIMATE_SAMPLE_SIZE).await?;
     let matching_count: u64 = samples.iter().map(|sample| sample.extrapolate(sample.audience.matching_count)).sum();
     // The campaign's ID determines who is in the rollout, so only the expected share is known.
@@ -96,14 +87,14 @@ pub(crate) async fn members(
     audience: &Audience,
     (mut shard, mut after): SearchPosition,
     limit: usize,
-) -> Result<(Vec<UserId>, Option<SearchPosition>), SampleError> {
+) -> Result<(Vec<UserId>, Option<SearchPosition>), ReadError> {
     let (mut users, mut spent) = (Vec::new(), 0);
     while shard.0 < read.shard_count() {
         if users.len() >= limit || spent >= SEARCH_BUDGET {
             return Ok((users, Some((shard, after))));
         }
         let query = TargetingQuery::Members(MemberQuery { audience: audience.clone(), after, limit: limit - users.len() });
-        let TargetingReply::Members(page) = read.targeting(shard, &query).await? else { return Err(SampleError::Unsupported) };
+        let TargetingReply::Members(page) = read.targeting(shard, &query).await? else { return Err(ReadError) };
         users.extend(page.users);
         spent += page.tested_count.max(READ_COST);
         after = page.next;
@@ -116,7 +107,7 @@ pub(crate) async fn members(
 pub(crate) type Match = (String, UserId);
 
 /// Returns the values that are known user IDs.
-pub(crate) async fn known_ids(read: &dyn Read, values: &BTreeSet<String>) -> Result<Vec<Match>, SampleError> {
+pub(crate) async fn known_ids(read: &dyn Read, values: &BTreeSet<String>) -> Result<Vec<Match>, ReadError> {
     let mut by_shard: BTreeMap<ShardId, Vec<UserId>> = BTreeMap::new();
     for id in values.iter().filter_map(|value| UserId::parse(value).ok()) {
         by_shard.entry(read.shard_of(&id)).or_default().push(id);
@@ -130,7 +121,7 @@ pub(crate) async fn users_by_email(
     read: &dyn Read,
     values: &BTreeSet<String>,
     (mut shard, mut after): SearchPosition,
-) -> Result<(Vec<Match>, Option<SearchPosition>), SampleError> {
+) -> Result<(Vec<Match>, Option<SearchPosition>), ReadError> {
     let addresses: Vec<String> = values.iter().map(|value| normalize_address(value)).collect();
     let (mut matches, mut scanned_count) = (Vec::new(), 0);
     while shard.0 < read.shard_count() {
@@ -148,15 +139,15 @@ pub(crate) async fn users_by_email(
     Ok((matches, None))
 }
 
-async fn look_up(read: &dyn Read, shard: ShardId, query: LookupQuery) -> Result<LookupPage, SampleError> {
+async fn look_up(read: &dyn Read, shard: ShardId, query: LookupQuery) -> Result<LookupPage, ReadError> {
     match read.targeting(shard, &TargetingQuery::Lookup(query)).await? {
         TargetingReply::Lookup(page) => Ok(page),
-        _ => Err(SampleError::Unsupported),
+        _ => Err(ReadError),
     }
 }
 
 /// Lists the attributes and token tags of the sampled users.
-pub(crate) async fn attributes(read: &dyn Read) -> Result<AttributeList, SampleError> {
+pub(crate) async fn attributes(read: &dyn Read) -> Result<AttributeList, ReadError> {
     let samples = sample_shards(read, &SampleTopic::Attributes, ATTRIBUTES_SAMPLE_SIZE).await?;
     let known = known_users(&samples);
     // Combining the values takes tens of milliseconds, which would delay the connections of this thread.
@@ -180,7 +171,7 @@ fn list_shared(samples: Vec<Sample>, known: KnownUsers) -> AttributeList {
 }
 
 /// Returns one sample per shard. Together they have at least `size` known users, or else all of them.
-async fn sample_shards(read: &dyn Read, topic: &SampleTopic, size: u64) -> Result<Vec<Sample>, SampleError> {
+async fn sample_shards(read: &dyn Read, topic: &SampleTopic, size: u64) -> Result<Vec<Sample>, ReadError> {
     let mut pending: Vec<ShardId> = (0..read.shard_count()).map(ShardId).collect();
     let mut shard_size = size.div_ceil(u64::from(read.shard_count()));
     let mut complete: Vec<Sample> = Vec::new();
@@ -190,7 +181,7 @@ async fn sample_shards(read: &dyn Read, topic: &SampleTopic, size: u64) -> Resul
         let replies = try_join_all(pending.iter().map(|shard| read.targeting(*shard, &query))).await?;
         let mut partial = Vec::new();
         for (shard, reply) in std::mem::take(&mut pending).into_iter().zip(replies) {
-            let TargetingReply::Sample(sample) = reply else { return Err(SampleError::Unsupported) };
+            let TargetingReply::Sample(sample) = reply else { return Err(ReadError) };
             if sample.is_complete() {
                 complete.push(sample);
             } else {

@@ -167,11 +167,8 @@ impl Merges {
         if target == *user {
             return Ok(());
         }
-        match self.step(&target, user, MergeStep::Unlink).await {
-            // Under older rules, the entry stays until it expires.
-            Ok(_) | Err(CallError::TooNew) => Ok(()),
-            Err(error) => Err(error.into()),
-        }
+        self.step(&target, user, MergeStep::Unlink).await?;
+        Ok(())
     }
 
     async fn resume(&self, merge: &MergeView) -> Result<(), MergeError> {
@@ -363,11 +360,3 @@ fn as_unknown(error: MergeError) -> MergeError {
 
 #[cfg(test)]
 mod tests;
-
-// Names of released versions.
-#[doc(hidden)]
-impl Merges {
-    pub async fn tend(self: Arc<Self>) {
-        self.run_maintenance().await
-    }
-}

@@ -63,8 +63,6 @@ pub enum EventError {
 pub struct Triggers {
     digest: u64,
     by_event: BTreeMap<String, Vec<Trigger>>,
-    /// Follows the rule version of shard 0, so that all nodes get the same results during an upgrade.
-    comparison: Comparison,
     recorded: Vec<RecordedProperties>,
 }
 
@@ -77,10 +75,10 @@ struct Matched {
 }
 
 impl Triggers {
-    fn new(digest: u64, triggers: Vec<Trigger>, comparison: Comparison, recorded: Vec<RecordedProperties>) -> Triggers {
+    fn new(digest: u64, triggers: Vec<Trigger>, recorded: Vec<RecordedProperties>) -> Triggers {
         let mut by_event: BTreeMap<String, Vec<Trigger>> = BTreeMap::new();
         triggers.into_iter().for_each(|trigger| by_event.entry(trigger.event.to_string()).or_default().push(trigger));
-        Triggers { digest, by_event, comparison, recorded }
+        Triggers { digest, by_event, recorded }
     }
 
     /// Returns whether any campaign names the event.
@@ -103,7 +101,8 @@ impl Triggers {
 
     /// Returns an evaluation for each trigger that names the event, or `None` if none of them matches.
     fn evaluate(&self, event: &Event) -> Option<Vec<Evaluation>> {
-        let evaluations = event.evaluate(self.by_event.get(event.name.as_str())?, LedgerTime(clock::cluster_ms()), self.comparison);
+        let evaluations =
+            event.evaluate(self.by_event.get(event.name.as_str())?, LedgerTime(clock::cluster_ms()), Comparison::WithShortForms);
         evaluations.iter().any(|evaluation| evaluation.is_match).then_some(evaluations)
     }
 
@@ -189,20 +188,11 @@ impl Events {
         let known = cache.triggers.digest;
         let (reply, recorded) = match self.read.targeting(CAMPAIGN_SHARD, &TargetingQuery::TriggersWithProperties { known }).await? {
             TargetingReply::TriggersWithProperties(reply, recorded) => (*reply, recorded),
-            TargetingReply::Unsupported => (self.read.targeting(CAMPAIGN_SHARD, &TargetingQuery::Triggers { known }).await?, Vec::new()),
             reply => (reply, Vec::new()),
         };
         let triggers = match reply {
-            TargetingReply::Triggers { digest, triggers } => Arc::new(Triggers::new(digest, triggers, Comparison::BySpelling, recorded)),
-            TargetingReply::TriggersByMeaning { digest, triggers } => {
-                Arc::new(Triggers::new(digest, triggers, Comparison::ByMeaning, recorded))
-            }
-            TargetingReply::TriggersWithShortForms { digest, triggers } => {
-                Arc::new(Triggers::new(digest, triggers, Comparison::WithShortForms, recorded))
-            }
+            TargetingReply::Triggers { digest, triggers } => Arc::new(Triggers::new(digest, triggers, recorded)),
             TargetingReply::SameTriggers => Arc::clone(&cache.triggers),
-            // No trigger can exist while an older node owns the shard.
-            TargetingReply::Unsupported => Arc::default(),
             _ => return Err(ReadError),
         };
         self.cache.store(Arc::new(Cache { triggers: Arc::clone(&triggers), check, checked_at }));
@@ -283,22 +273,4 @@ fn new_track(event: &Event, issued_at: u64) -> Track {
     let key = event.key().unwrap_or_else(|| rng().random());
     let occurred_at = (event.age > Millis(0)).then(|| LedgerTime(clock::cluster_ms()).before(event.age));
     Track { event: event.name.clone(), key, evaluations: Vec::new(), issued_at, is_anonymous: false, occurred_at, is_visitor: false }
-}
-
-// Signatures of released versions.
-impl Events {
-    /// Like [`Events::track`], for an event that was already tested. `matches` is its result from `triggers`.
-    ///
-    /// # Errors
-    /// [`EventError`].
-    #[doc(hidden)]
-    pub async fn track_tested(
-        &self,
-        (user, is_anonymous, occurred_at): (&UserId, bool, Option<LedgerTime>),
-        header: &Event,
-        (triggers, matches): (&Triggers, &[bool]),
-        parse: impl Fn() -> Event,
-    ) -> Result<(), EventError> {
-        self.track_batched(user, TestedEvent { header, is_anonymous, occurred_at, triggers, matches }, parse).await
-    }
 }

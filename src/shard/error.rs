@@ -194,10 +194,6 @@ impl From<ShardError> for io::Error {
     }
 }
 
-// Names of released versions.
-#[doc(hidden)]
-pub use self::LogLocation as LogPlace;
-
 #[cfg(test)]
 mod tests {
     use super::*;

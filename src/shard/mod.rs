@@ -80,19 +80,3 @@ pub(crate) use replication::wire::{GroupRejection, encode_rejection};
 pub use shards::wipe::Leave;
 pub use shards::{ShardPorts, Shards};
 pub use state::replicated::{Replicated, SavedStateError};
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::backup::{file as backup_file, restore};
-#[doc(hidden)]
-pub use self::data_dir::{home, identity, set_aside};
-#[doc(hidden)]
-pub use self::group::meta_group;
-#[doc(hidden)]
-pub use self::log::slow_disk;
-#[doc(hidden)]
-pub use self::replication::members;
-#[doc(hidden)]
-pub use self::shards::ShardPorts as Seams;
-#[doc(hidden)]
-pub use self::state::replicated;

@@ -13,7 +13,6 @@ use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::repeats::Repeats;
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
 use crate::ledger::responses::Response;
 use crate::ledger::{Applied, Command};
 
@@ -73,14 +72,12 @@ pub enum Data {
 }
 
 impl Data {
-    /// Returns the shortest form of a batch that rules of `version` can decode.
-    pub fn of(mut batch: Batch, version: Version) -> Data {
-        if version >= Version::SHARED_PAYLOADS
-            && let Some(repeats) = Repeats::extract(Arc::make_mut(&mut batch.commands).as_mut_slice())
-        {
-            return Data::SharedPayloads(batch, repeats);
+    /// Returns the shortest form of a batch.
+    pub fn of(mut batch: Batch) -> Data {
+        match Repeats::extract(Arc::make_mut(&mut batch.commands).as_mut_slice()) {
+            Some(repeats) => Data::SharedPayloads(batch, repeats),
+            None => Data::Commands(batch),
         }
-        Data::Commands(batch)
     }
 
     /// Returns the time and the complete commands of a shard's entry.

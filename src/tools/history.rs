@@ -149,12 +149,3 @@ pub fn check_history(entries: &[Entry]) -> Verdict {
     let (longest_publish_ms, longest_ack_ms) = (rules::answered::longest_publish_ms(&facts), rules::undisturbed::longest_ack_ms(&facts));
     Verdict { violations, counts, balance, moves, longest_publish_ms, longest_ack_ms }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::check_history as judge;
-#[doc(hidden)]
-pub use self::rules::{
-    acks_first, answered, buffer, campaigns, conservation, first_wins, hooked, live, merged, never_again, nothing_lost, offer_count,
-    one_holder, phantom, replicas, resume, server_time, undisturbed, withdrawn,
-};

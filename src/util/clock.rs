@@ -301,10 +301,6 @@ impl Stamper {
     }
 }
 
-// Names of released versions.
-#[doc(hidden)]
-pub use self::{QueryGuard as Asking, begin_query as asking};
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -47,10 +47,6 @@ impl TryRng for SharedRng {
     }
 }
 
-// Names of released versions.
-#[doc(hidden)]
-pub use self::{SharedRng as Dice, rng as dice};
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -557,7 +557,8 @@ test("a node without a majority says so as described, and members leave as descr
     await until("the majority is lost", async () => (await call(left, "GET /v1/users/{user}", {})).status === 503);
     const needy = Object.entries(GOOD).filter(([route]) => routes.described().includes(`${route} 503`));
     await Promise.all(needy.map(([route, good]) => askOf(left, route, { ...good, name: others[0].name }, 503)));
-    await Promise.all(["GET", "POST"].map((method) => askOf(left, `${method} /v1/visitors`, { key: null }, 503)));
+    await askOf(left, "GET /v1/visitors", { key: null }, 503);
+    await askOf(left, "POST /v1/visitors", { key: null }, 200);
     await askOf(left, PREVIEW, { key: null, query: "?campaign=x" }, 503);
     await askOf(left, POST_PREVIEW, withToken(links[0].token), 503);
     assert.equal((await askOf(left, "GET /v1/cluster/formats", {}, 200)).body.switched, null);

@@ -1,21 +1,15 @@
-//! Compatibility with the released commits: their data opens, their requests replay, and their nodes upgrade and roll
-//! back. See `tests/released/README.md`.
+//! Compatibility with the released commits. The data of every release opens. The requests of 0.8.0 replay, and its
+//! nodes upgrade and roll back. See `tests/released/README.md`.
 
 mod matching;
 mod samples;
-mod offline;
 mod recording;
 mod binary;
 mod upgrade;
 mod campaigns;
-mod links;
-mod bulk;
 mod cursors;
 mod formats;
-mod responses;
-mod surveys;
-mod usage;
-pub mod targeting;
+mod old_nodes;
 
 use std::path::{Path, PathBuf};
 

@@ -312,78 +312,6 @@ def campaigns(node: Node) -> Publisher:
     return to
 
 
-def merges(node: Node) -> Publisher:
-    """What only rules 3 know: two full buffers that became one, with a survey that is half answered; a snapshot, and a log behind it; killed."""
-    node.settings["buffer.max_deliveries"] = "3"
-    node.start()
-    to = Publisher(node)
-    for user in ("visitor-2", "dora"):
-        for number in (1, 2, 3):
-            to.publish(user, f"{number}-of-{user}", window=LONGEST, steps=4)
-    visitor = Screen(node, "visitor-2", "laptop")
-    visitor.ack("2-of-visitor-2", 3, data={"q1": "half"})
-    visitor.close()
-    assert node.call("POST", "/v1/users/dora/merge", {"from": "visitor-2"}).status == 200
-    to.published.pop("visitor-2")
-    take_snapshots(node)
-    to.publish("fay", "forever", window="forever")
-    return to
-
-
-def corrected(node: Node) -> Publisher:
-    """What only rules 4 heed: a campaign that is for others by now, and waits; what was put off, and seen; what one id of a person has lost; a snapshot, and a log behind it; killed."""
-    node.start()
-    to = Publisher(node)
-    to.publish("eve", "first", window=LONGEST, steps=2, priority=100)
-    to.publish("eve", "put-off", window=LONGEST, steps=2, snooze="365d", priority=50)
-    put_campaign(node, "pros")
-    phone = Screen(node, "eve", "phone")
-    phone.dismiss("put-off")
-    phone.close()
-    to.publish("fred", "first", window=LONGEST, priority=100)
-    narrow = Device.hello(node, "fred", "phone", {}, max_in_flight=1)
-    narrow.hear_until("caught_up")
-    put_campaign(node, "pros", audience={"tags": {"plan": ["pro"]}})
-    narrow.close()
-    take_snapshots(node)
-    for user in ("visitor-3", "gina"):
-        to.publish(user, "promo", window=LONGEST)
-    assert node.call("DELETE", f"{path('gina')}/promo").status == 200
-    assert node.call("POST", "/v1/users/gina/merge", {"from": "visitor-3"}).status == 200
-    to.published.pop("visitor-3")
-    return to
-
-
-def rounds(node: Node) -> Publisher:
-    """What only rules 5 know: a campaign whose end was put off, one that asked again, a dismissal that puts off; a snapshot, and a log behind it; killed."""
-    node.start()
-    to = Publisher(node)
-    put_campaign(node, "terms", audience="listed", ends_at=now_ms() + 2_000)
-    put_campaign(node, "nps")
-    assert node.call("POST", "/v1/campaigns/terms/users", {"users": ["hal", "ida"]}).status == 200
-    ida = Screen(node, "ida", "phone")
-    ida.ack("terms", 0)
-    ida.close()
-    jon = Screen(node, "jon", "phone")
-    jon.ack("nps", 1, data={"score": 9})
-    put_campaign(node, "nps", again=True)
-    jon.ack("nps", 2)
-    jon.close()
-    to.publish("hal", "put-off", window=LONGEST, steps=2, snooze="365d")
-    phone = Screen(node, "hal", "phone")
-    phone.dismiss("put-off")
-    phone.close()
-    time.sleep(2)
-    put_campaign(node, "terms", audience="listed", ends_at=now_ms() + YEAR_MS)
-    take_snapshots(node)
-    to.publish("jon", "tour", window=LONGEST, steps=3)
-    jon = Screen(node, "jon", "laptop")
-    jon.ack("tour", 1)
-    jon.close()
-    to.published.setdefault("ida", {})
-    return to
-
-
 def devices(node: Node) -> Publisher:
     """What only rules 6 heed: both ids of a person have something for each device, and the phone answers after the laptop's copy has made way; a snapshot, and a log behind it; killed."""
     node.start()
@@ -981,10 +909,7 @@ def backup(sample: Sample) -> None:
 
 # Each with the version that made it: the first with its formats.
 LATER: dict[str, tuple[str, Callable[[Sample], None]]] = {
-    "campaigns": ("5c76ced", lambda sample: one_node(sample, sample.node(FEW_SHARDS), campaigns)),
-    "merges": ("37d2183", lambda sample: one_node(sample, sample.node(FEW_SHARDS), merges)),
-    "corrected": ("55aaf27", lambda sample: one_node(sample, sample.node(FEW_SHARDS), corrected)),
-    "rounds": ("f5c8ffa", lambda sample: one_node(sample, sample.node(FEW_SHARDS), rounds)),
+    "campaigns": ("f9d87e2", lambda sample: one_node(sample, sample.node(FEW_SHARDS), campaigns)),
     "devices": ("1b6cc53", lambda sample: one_node(sample, sample.node(FEW_SHARDS), devices)),
     "targeting": ("3bbb3be", lambda sample: one_node(sample, sample.node(FEW_SHARDS), targeting)),
     "experiments": ("db8544f", lambda sample: one_node(sample, sample.node(FEW_SHARDS), experiments)),

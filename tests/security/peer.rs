@@ -59,7 +59,9 @@ impl Claims<'_> {
     pub fn hello(&self) -> Vec<u8> {
         let from = Identity { cluster_id: self.cluster_id, node: self.node, uuid: "a-uuid", run: 7, name: "stranger" };
         let hello = Hello { role: self.role, to: u64::from(self.node != 0), from, nonce: rand::random() };
-        let body = postcard::to_vec(&hello).expect("the hello serializes");
+        // Two sync counts and two addresses follow the hello.
+        let extension = (0_u64, 0_u64, "", "");
+        let body = postcard::to_vec(&(hello, extension)).expect("the hello serializes");
         let mut bytes = prefix(u16::try_from(body.len()).expect("the length fits in a u16"));
         bytes.extend(body);
         bytes

@@ -121,6 +121,13 @@ impl Api {
         self.send(self.request(Method::GET, path)).await
     }
 
+    /// Sends a request until the response is no longer a 503, which a leader change can cause.
+    pub async fn until_available(&self, method: Method, path: &str, body: &Value) -> ApiResponse {
+        let attempt =
+            || async { Some(self.send(self.request(method.clone(), path).json(body)).await).filter(|response| response.status != 503) };
+        super::wait::until(path, attempt).await
+    }
+
     pub async fn delete(&self, path: &str) -> ApiResponse {
         self.send(self.request(Method::DELETE, path)).await
     }

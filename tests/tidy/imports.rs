@@ -101,7 +101,7 @@ const LEDGER_EXCEPTIONS: &[(&str, &str)] = &[
     ("model/reply", "targeting outcomes responses campaign features/picker merge storage/notes"),
     ("model/view", "outcomes storage/notes"),
     ("model", "targeting/attributes targeting/condition"),
-    // Released names and signatures keep these in place.
+    // A filter names the fields of a response, and a layout is read from a campaign.
     ("targeting/condition/parse", "responses"),
     ("responses/layouts", "campaign"),
 ];
@@ -164,12 +164,10 @@ fn upward_imports(root: &str, layers: &[&str], exceptions: &[(&str, &str)]) -> V
     found
 }
 
-/// Returns the paths inside `root` that one of its modules names, such as `user/state/User`, without its released
-/// names.
+/// Returns the paths inside `root` that one of its modules names, such as `user/state/User`.
 fn inner_paths(source: &Source, root: &str, module: &str) -> Vec<String> {
     let root = format!("crate::{root}::");
-    let line_count = source.text.lines().take_while(|line| !line.starts_with("// Names of released versions")).count();
-    let code = Vec::from_iter(source.production_code().lines().take(line_count)).join("\n");
+    let code = source.production_code();
     let starts = code.match_indices(&root).chain(code.match_indices("super::").filter(|(at, _)| !code[..*at].ends_with("::")));
     let mut paths = Vec::new();
     for (at, prefix) in starts {
@@ -191,7 +189,7 @@ fn inner_paths(source: &Source, root: &str, module: &str) -> Vec<String> {
 fn modules_import_only_what_is_allowed() {
     let mut found = Vec::new();
     let mut edges = 0;
-    for source in files("src", ".rs").into_iter().filter(|source| source.module() != "compat") {
+    for source in files("src", ".rs") {
         let Some((_, allowed)) = ALLOWED.iter().find(|(module, _)| *module == source.module()) else {
             found.push(format!("{}: the module {} is not in the table", source.path, source.module()));
             continue;
@@ -206,17 +204,6 @@ fn modules_import_only_what_is_allowed() {
     }
     assert!(edges > 0, "the scanner found no imports");
     nothing_in(&found, "remove the import, or change the architecture and this table");
-}
-
-#[test]
-fn released_module_paths_are_not_used() {
-    let is_current = |module: &str| ALLOWED.iter().any(|(name, _)| *name == module);
-    let sources = ["tests", "benches"].into_iter().flat_map(|folder| files(folder, ".rs"));
-    let old_paths = |source: Source| {
-        let modules = imported(&source.text, "use engage::").into_iter().filter(|module| !module.is_empty() && !is_current(module));
-        modules.map(|module| format!("{}: {module}", source.path)).collect::<Vec<_>>()
-    };
-    nothing_in(&sources.filter(|source| source.path != file!()).flat_map(old_paths).collect::<Vec<_>>(), "use the current path");
 }
 
 /// Returns the modules that `code` names after `prefix`.

@@ -17,7 +17,7 @@ use crate::cli::progress::ProgressDisplay;
 use crate::cli::target::{Permission, Target};
 use crate::client::{Api, ApiError, Copied, Pieces};
 use crate::config::Span;
-use crate::node::backup::{BackupHeader, CutError, DataDirs};
+use crate::node::backup::{BackupHeader, DataDirs};
 use crate::util::clock;
 
 /// How long to wait for a shard's owner to respond before the backup fails.
@@ -143,16 +143,11 @@ async fn fill(source: &Source, shard_count: u16, draft: &mut Draft) -> anyhow::R
 }
 
 async fn copy_all(api: &Api, shard_count: u16, draft: &mut Draft) -> anyhow::Result<()> {
-    let (mut display, mut cut) = (ProgressDisplay::new(), Some(rand::random()));
+    let mut display = ProgressDisplay::new();
+    let cut = rand::random();
     for shard in 0..shard_count {
         display.count(shard.into(), shard_count.into(), "shards copied");
-        let mut copied = copy_shard(api, shard.into(), cut, draft).await;
-        if shard == 0 && copied.as_ref().is_err_and(|error| status_of(error) == Some(400)) {
-            output::note(format_args!("warning: {}", CutError::OlderRelease));
-            cut = None;
-            copied = copy_shard(api, 0, None, draft).await;
-        }
-        copied.with_context(|| format!("cannot copy shard {shard}"))?;
+        copy_shard(api, shard.into(), cut, draft).await.with_context(|| format!("cannot copy shard {shard}"))?;
     }
     Ok(())
 }
@@ -161,7 +156,7 @@ fn status_of(error: &anyhow::Error) -> Option<u16> {
     error.downcast_ref::<ApiError>()?.status()
 }
 
-async fn copy_shard(api: &Api, shard: u32, cut: Option<u64>, draft: &mut Draft) -> anyhow::Result<()> {
+async fn copy_shard(api: &Api, shard: u32, cut: u64, draft: &mut Draft) -> anyhow::Result<()> {
     let mut pieces = from_owner(api, shard, cut).await?;
     while let Some(chunk) = pieces.next().await? {
         draft.write(&chunk).await?;
@@ -172,15 +167,15 @@ async fn copy_shard(api: &Api, shard: u32, cut: Option<u64>, draft: &mut Draft) 
 
 /// Requests a shard from its owner, following redirects. An unreachable owner may have died, so this retries through
 /// the original node, which soon learns the new owner.
-async fn from_owner(api: &Api, shard: u32, cut: Option<u64>) -> anyhow::Result<Pieces> {
+async fn from_owner(api: &Api, shard: u32, cut: u64) -> anyhow::Result<Pieces> {
     let wait_limit = WaitLimit::new(OWNER_TIMEOUT);
     let mut reported = String::new();
     loop {
-        let url = match wait_limit.call(async || api.copy_shard_of_cut(shard, cut).await, is_transient).await? {
+        let url = match wait_limit.call(async || api.copy_shard_of_cut(shard, Some(cut)).await, is_transient).await? {
             Copied::Here(pieces) => return Ok(pieces),
             Copied::Elsewhere(url) => url,
         };
-        let obstacle = match api.at(&url)?.copy_shard_of_cut(shard, cut).await {
+        let obstacle = match api.at(&url)?.copy_shard_of_cut(shard, Some(cut)).await {
             Ok(Copied::Here(pieces)) => return Ok(pieces),
             Ok(Copied::Elsewhere(_)) => "the shard is changing its owner".to_owned(),
             Err(error) if is_transient(&error) && !error.is_other_scheme() => without_hint(&error),

@@ -67,7 +67,7 @@ impl ExperimentOptions {
         let variants = |percent: u8| json!([{"id": "a", "weight": 100 - percent}, {"id": "control", "weight": percent, "control": true}]);
         let within = self.goal_within.map(|span| span.to_string());
         let mut goal = self.goal.as_ref().map(|event| json!({"event": event, "match": self.goal_match, "within": within}));
-        // An older server rejects the field even if it is null.
+        // Without the field, an edit keeps the stored tuning.
         if let Some((goal, tuning)) = goal.as_mut().zip(self.goal_tuning) {
             goal["tuning"] = tuning.into();
         }

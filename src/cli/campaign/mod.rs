@@ -183,12 +183,7 @@ impl CampaignArgs {
             output::note(format_args!("campaign {} is not a draft; nothing was changed", self.id));
             return self.options.show(&status);
         }
-        let launched = match api.launch_campaign(&self.id, None).await {
-            // The campaign exists, so the node is too old to have the route.
-            Err(error) if error.status() == Some(404) => api.launch_with_put(&status).await,
-            launched => launched,
-        };
-        self.options.show(&launched?)
+        self.options.show(&api.launch_campaign(&self.id, None).await?)
     }
 }
 

@@ -106,8 +106,6 @@ pub(super) struct Put {
 }
 
 /// The body of the PUT request. A struct, because a `Value` would sort the payload's fields.
-///
-/// Fields that older nodes reject are omitted unless their option was given.
 #[derive(Serialize)]
 struct CampaignBody<'a> {
     engagement: Engagement<'a>,

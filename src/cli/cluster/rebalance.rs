@@ -161,9 +161,6 @@ impl Rebalance {
                 Ok(()) => failed_passes = 0,
                 // A failed request may have closed connections, so measure again instead of repeating it.
                 Err(error) if is_transient(&error) && failed_passes + 1 < FAILED_PASSES_MAX => failed_passes += 1,
-                Err(error) if error.status() == Some(404) => {
-                    bail!("{error}; hint: nodes that run an older version cannot rebalance, so finish any upgrade first")
-                }
                 Err(error) => return Err(error.into()),
             }
             let closed = progress.closed - closed_before;

@@ -56,7 +56,7 @@ impl Status {
         if !self.check {
             return state.map(drop);
         }
-        let state = state.and_then(|state| state.context("the node's version does not report it; hint: ask an upgraded node"));
+        let state = state.and_then(|state| state.context("the node's status has no health verdict"));
         match state.context(CheckFailed::Unknown)? {
             HealthState::Healthy => Ok(()),
             HealthState::Degraded => Err(CheckFailed::Degraded.into()),
@@ -64,7 +64,7 @@ impl Status {
         }
     }
 
-    /// Prints the status. Returns the health state, unless the node is too old to report it.
+    /// Prints the status. Returns the health state, if the response has one.
     async fn show(&self) -> anyhow::Result<Option<HealthState>> {
         let api = self.target.api(Permission::Admin)?;
         if self.json {
@@ -122,13 +122,7 @@ async fn read(api: &Api) -> anyhow::Result<(ClusterStatus, Vec<NodeRole>)> {
 
 /// Returns the cluster's formats. A failed request becomes their `error`, because it must not hide the health verdict.
 async fn read_formats(api: &Api) -> Value {
-    api.formats_json().await.unwrap_or_else(|error| {
-        let error = match error.status() {
-            Some(404) => "the node's version does not report them; hint: ask an upgraded node".to_owned(),
-            _ => error.to_string(),
-        };
-        json!({"switched": null, "oldest_release": null, "error": error})
-    })
+    api.formats_json().await.unwrap_or_else(|error| json!({"switched": null, "oldest_release": null, "error": error.to_string()}))
 }
 
 /// Reports whether the formats have switched, and how far the cluster can be rolled back.
@@ -344,8 +338,8 @@ mod tests {
 
     #[test]
     fn formats_verdict_counts_pending_and_unknown_shards() {
-        let partial = json!({"switched": true, "oldest_release": "0.5.0", "pending_shards": 3});
-        assert_eq!(formats_verdict(&partial), "switched, except for 3 shards; releases before 0.5.0 cannot read the data");
+        let partial = json!({"switched": true, "oldest_release": "0.9.0", "pending_shards": 3});
+        assert_eq!(formats_verdict(&partial), "switched, except for 3 shards; releases before 0.9.0 cannot read the data");
         assert_eq!(formats_verdict(&json!({"unknown_shards": 1})), "unknown for 1 shard, so a rollback may not be possible");
     }
 

@@ -207,7 +207,3 @@ fn same(one: &[NodeId], other: &[NodeId]) -> bool {
 
 #[cfg(test)]
 mod tests;
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::{GroupTarget as Wanted, LiveNodes as Live, NextAction as Next};

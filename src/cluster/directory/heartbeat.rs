@@ -163,7 +163,3 @@ impl Serve for Heartbeats {
         debug!(node = from.0, "dropped request to the heartbeat service");
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::{Heartbeat as Pulse, Heartbeats as Pulses, LocalReport as Oneself, NodeReport as About};

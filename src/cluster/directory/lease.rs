@@ -140,10 +140,6 @@ impl OwnerTerms {
     }
 }
 
-// Names of released versions.
-#[doc(hidden)]
-pub use self::{OwnerTerm as Reign, OwnerTerms as Reigns};
-
 #[cfg(test)]
 mod tests {
     use crate::seeded::seeded;

@@ -399,7 +399,3 @@ impl Owners for Directory {
 
 #[cfg(test)]
 mod tests;
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::PeerHeartbeat as Neighbour;

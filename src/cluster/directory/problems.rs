@@ -14,7 +14,6 @@ use super::Directory;
 use crate::cluster::format;
 use crate::interfaces::health::{HealthProblem, codes};
 use crate::interfaces::peers::{Lane, NodeId, PeerResponder, Peers, Serve, Service};
-use crate::ledger::model::version::Version;
 use crate::util::clock;
 
 const REPEAT_INTERVAL: Duration = Duration::from_secs(1);
@@ -86,10 +85,10 @@ impl ProblemExchange {
             news.mark_unchanged();
             let problems = self.directory.problems_of(self.directory.node());
             if had_problems || !problems.is_empty() {
+                let body = format::encode(&problems);
                 for node in self.directory.linked() {
-                    let body = format::encode(&for_version(&problems, self.peers.version_of(node)));
                     // If sending fails, the next report or the expiry corrects the peer's list.
-                    let _ = self.peers.tell(node, Lane::Raft, Service::Problems, body);
+                    let _ = self.peers.tell(node, Lane::Raft, Service::Problems, body.clone());
                 }
             }
             had_problems = !problems.is_empty();
@@ -100,10 +99,6 @@ impl ProblemExchange {
             }
         }
     }
-}
-
-fn for_version(problems: &[HealthProblem], version: Version) -> Vec<&HealthProblem> {
-    problems.iter().filter(|problem| problem.warning_since().is_none_or(|since| version >= since)).collect()
 }
 
 impl Serve for ProblemExchange {
@@ -132,13 +127,5 @@ mod tests {
         directory.record_problems(NodeId(2), stalled.clone(), now_ms);
         directory.record_problems(NodeId(3), stalled, now_ms + 2 * EXPIRES_AFTER_MS);
         assert_eq!([1, 2, 3].map(|node| directory.should_not_lead(NodeId(node))), [true, false, true]);
-    }
-
-    #[test]
-    fn older_peer_gets_no_warnings() {
-        let problems = [codes::DISK_STALLED, codes::RETENTION_BEHIND, codes::CERTIFICATE_EXPIRING].map(|code| HealthProblem::new(code, ""));
-        assert_eq!(for_version(&problems, Version(10)), [&problems[0]]);
-        assert_eq!(for_version(&problems, Version::TWELFTH), [&problems[0], &problems[1]]);
-        assert_eq!(for_version(&problems, Version::NEWEST), problems.each_ref());
     }
 }

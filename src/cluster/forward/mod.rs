@@ -7,7 +7,6 @@ pub mod serve;
 pub(super) mod wire;
 
 use std::collections::BTreeMap;
-use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -26,7 +25,6 @@ use crate::interfaces::{Read, ReadError, ShardStatus};
 use crate::ledger::model::engagement::{Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::reply::Reply;
-use crate::ledger::model::version::Version;
 use crate::ledger::model::view::DeliveryView;
 use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
 use crate::ledger::{Applied, Command};
@@ -135,10 +133,9 @@ impl Router {
     async fn call_one(&self, command: &Command) -> Result<Applied, CallError> {
         // Shards propose their internal commands themselves.
         let Some(user) = command.user() else { return Err(CallError::Unavailable) };
-        self.check_owner_version(self.shard_of(user), command)?;
         let request = RoutedCall {
             shard: self.shard_of(user),
-            build_request: &|| OwnerRequest::Command(self.for_owner(self.shard_of(user), command).unwrap_or_else(|| command.clone())),
+            build_request: &|| OwnerRequest::Command(command.clone()),
             extract: |response| if let OwnerResponse::Applied(applied) = response { Some(applied) } else { None },
         };
         self.route(request, RetryPolicy::of(command, self.parts.timeout), || self.parts.users.call(command.clone())).await
@@ -183,7 +180,6 @@ impl Router {
         if owner.node == owners.me() {
             return tokio::time::timeout(time_left(deadline), run_locally()).await.unwrap_or(Err(CallError::Unknown));
         }
-        // Encoded for each attempt, because the encoding may depend on the owner's version.
         let request = (call.build_request)();
         let deadline = if request.may_be_large_read() { deadline + READ_TRANSFER_MAX } else { deadline };
         let body = format::encode(&Call::new(request, self.parts.timeout));
@@ -200,7 +196,7 @@ impl Router {
             let open_commands = || open.iter().map(|index| commands[*index].clone()).collect();
             let request = RoutedCall {
                 shard,
-                build_request: &|| OwnerRequest::of_commands(open_commands(), self.parts.peers.version()),
+                build_request: &|| OwnerRequest::of_commands(open_commands()),
                 extract: |response| if let OwnerResponse::Results(results) = response { Some(results) } else { None },
             };
             let run_locally = || async { Ok(self.parts.users.call_many(open_commands()).await) };
@@ -218,32 +214,6 @@ impl Router {
                 return results;
             }
         }
-    }
-
-    /// Whether a shard is owned by another node that is older than `version`. Such a node would not respond to a newer
-    /// request.
-    fn is_owner_older_than(&self, shard: ShardId, version: Version) -> bool {
-        self.owner_version(shard) < version
-    }
-
-    fn owner_version(&self, shard: ShardId) -> Version {
-        let owners = self.parts.owners.as_ref();
-        let other = owners.owner_of(shard).map(|owner| owner.node).filter(|node| *node != owners.me());
-        other.map_or(Version::NEWEST, |node| self.parts.peers.version_of(node))
-    }
-
-    /// Returns the command in a form that the shard's owner can decode, if there is one.
-    fn for_owner(&self, shard: ShardId, command: &Command) -> Option<Command> {
-        command.clone().for_version(self.owner_version(shard))
-    }
-
-    /// Rejects a command of rule version 7 or later that an older owner could not decode, and would leave without a
-    /// response.
-    fn check_owner_version(&self, shard: ShardId, command: &Command) -> Result<(), CallError> {
-        let needed = command.version();
-        let is_too_new =
-            needed >= Version::TARGETING && self.is_owner_older_than(shard, needed) && self.for_owner(shard, command).is_none();
-        if is_too_new { Err(CallError::TooNew) } else { Ok(()) }
     }
 
     /// Sends a request to a remote owner. Fails early if another owner takes over.
@@ -329,11 +299,6 @@ impl Users for Router {
 
     /// Forwards the commands in one request. Those that name a merged ID continue in one request per shard.
     async fn call_many(&self, commands: Vec<Command>) -> Vec<Result<Applied, CallError>> {
-        let needed = commands.iter().map(Command::version).fold(Version::BATCHED_CALLS, Version::max);
-        // All members count, because the shard may move to any of them between two attempts.
-        if self.parts.peers.version() < needed {
-            return join_all(commands.into_iter().map(|command| self.call(command))).await;
-        }
         let mut results = vec![Err(CallError::Unavailable); commands.len()];
         let mut open: Vec<(usize, Command)> = commands.into_iter().enumerate().collect();
         for _ in 0..IDS_MAX {
@@ -360,10 +325,9 @@ impl Users for Router {
     }
 
     async fn call_shard(&self, shard: ShardId, command: Command) -> Result<Applied, CallError> {
-        self.check_owner_version(shard, &command)?;
         let request = RoutedCall {
             shard,
-            build_request: &|| OwnerRequest::ShardCommand(shard, self.for_owner(shard, &command).unwrap_or_else(|| command.clone())),
+            build_request: &|| OwnerRequest::ShardCommand(shard, command.clone()),
             extract: |response| if let OwnerResponse::Applied(applied) = response { Some(applied) } else { None },
         };
         self.route(request, RetryPolicy::of(&command, self.parts.timeout), || self.parts.users.call_shard(shard, command.clone())).await
@@ -394,12 +358,8 @@ impl Read for Router {
             Scope::Shard(shard) => shard,
             Scope::User(user) | Scope::UserWithDevices(user) => self.shard_of(user),
         };
-        let query = match query.for_version(self.owner_version(shard)) {
-            ControlFlow::Continue(query) => query,
-            ControlFlow::Break(fallback) => return fallback,
-        };
         let request = RoutedCall { shard, build_request: &|| OwnerRequest::from(query.clone()), extract: OwnerResponse::into_read };
-        let run_locally = || async { self.parts.read.query(&query).await.map_err(|ReadError| CallError::Unavailable) };
+        let run_locally = || async { self.parts.read.query(query).await.map_err(|ReadError| CallError::Unavailable) };
         self.route(request, RetryPolicy::UnlessFull, run_locally).await.map_err(|_| ReadError)
     }
 
@@ -449,10 +409,6 @@ impl Read for Router {
 
     fn status(&self) -> Vec<ShardStatus> {
         self.parts.read.status()
-    }
-
-    fn common_version(&self) -> Version {
-        self.parts.peers.version()
     }
 }
 

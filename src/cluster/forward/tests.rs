@@ -279,22 +279,18 @@ async fn forwarded_ack_is_submitted_before_the_next_message_is_read() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn commands_share_a_request_once_all_members_support_it() {
+async fn commands_share_a_request() {
+    let (net, nodes) = nodes(Some(2), 60_000);
     // The first command finds a full queue, and is sent again alone.
-    for (knows_all_versions, expected_count) in [(true, 2), (false, 4)] {
-        let (net, nodes) = nodes(Some(2), 60_000);
-        net.knows_all_versions.store(knows_all_versions, Ordering::Relaxed);
-        nodes[1].local.full_count.store(1, Ordering::Relaxed);
-        let results = nodes[0].router.call_many(["a", "b", "c"].map(publish).into()).await;
-        assert_eq!(results.into_iter().map(is_queued).collect::<Vec<_>>(), [true; 3]);
-        assert_eq!(net.message_count.load(Ordering::Relaxed), expected_count);
-    }
+    nodes[1].local.full_count.store(1, Ordering::Relaxed);
+    let results = nodes[0].router.call_many(["a", "b", "c"].map(publish).into()).await;
+    assert_eq!(results.into_iter().map(is_queued).collect::<Vec<_>>(), [true; 3]);
+    assert_eq!(net.message_count.load(Ordering::Relaxed), 2);
 }
 
 #[tokio::test(start_paused = true)]
 async fn shared_request_is_retried_on_the_next_owner() {
-    let (net, nodes) = nodes(Some(2), 60_000);
-    net.knows_all_versions.store(true, Ordering::Relaxed);
+    let (_net, nodes) = nodes(Some(2), 60_000);
     nodes[1].local.is_silent.store(true, Ordering::Relaxed);
     let router = nodes[0].router.clone();
     let call = tokio::spawn(async move { router.call_many(["a", "b"].map(publish).into()).await });
@@ -307,8 +303,7 @@ async fn shared_request_is_retried_on_the_next_owner() {
 
 #[tokio::test(start_paused = true)]
 async fn shared_request_does_not_repeat_a_publish_with_a_short_window() {
-    let (net, nodes) = nodes(Some(2), 60_000);
-    net.knows_all_versions.store(true, Ordering::Relaxed);
+    let (_net, nodes) = nodes(Some(2), 60_000);
     nodes[1].local.is_silent.store(true, Ordering::Relaxed);
     let Command::Publish { user, mut engagement } = publish("brief") else { unreachable!() };
     Arc::make_mut(&mut engagement).window = Some(Millis(1_000));

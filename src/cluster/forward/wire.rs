@@ -14,7 +14,6 @@ use crate::ledger::model::engagement::{DATA_MAX_BYTES, Engagement, Payload, Targ
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::repeats::Repeats;
 use crate::ledger::model::reply::PublishReply;
-use crate::ledger::model::version::Version;
 use crate::ledger::model::view::{DeliveryView, EngagementView, FeedState, MergeView, UserView};
 use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
 use crate::ledger::reads::assignment_list::AssignmentPage;
@@ -79,14 +78,12 @@ pub(crate) enum OwnerRequest {
 }
 
 impl OwnerRequest {
-    /// Returns the shortest request for these commands that a node of `version` can decode.
-    pub fn of_commands(mut commands: Vec<Command>, version: Version) -> OwnerRequest {
-        if version >= Version::SHARED_PAYLOADS
-            && let Some(repeats) = Repeats::extract(&mut commands)
-        {
-            return OwnerRequest::SharedPayloads(commands, repeats);
+    /// Returns the shortest request for these commands.
+    pub fn of_commands(mut commands: Vec<Command>) -> OwnerRequest {
+        match Repeats::extract(&mut commands) {
+            Some(repeats) => OwnerRequest::SharedPayloads(commands, repeats),
+            None => OwnerRequest::Commands(commands),
         }
-        OwnerRequest::Commands(commands)
     }
 
     /// Whether this is a read whose response can be large enough to travel as bulk data.

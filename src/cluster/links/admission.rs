@@ -18,6 +18,7 @@ use std::collections::BTreeSet;
 
 use super::config::LinkTuning;
 pub use super::handshake::RejectingPeer;
+use super::hello::OLDEST_VERSION;
 use super::rejection::LinkRejection;
 use crate::cluster::known_disks::{DiskRollback, DiskState, KnownDisks};
 use crate::interfaces::network::IdentityRejection;
@@ -56,6 +57,8 @@ pub enum Denial {
     Stopping,
     /// The peer cannot read the cluster's data.
     OldVersion,
+    /// The peer runs 0.8.0, and this node's data has not switched to the formats of that release.
+    Unswitched,
     /// This process may be a copy, and must let the original link first.
     Deferred,
     /// Another process is linked under the peer's identity.
@@ -68,7 +71,7 @@ impl From<Denial> for LinkRejection {
         match denial {
             Denial::CallBack | Denial::Deferred => LinkRejection::Busy,
             Denial::Stopping => LinkRejection::Stopping,
-            Denial::OldVersion => LinkRejection::Version,
+            Denial::OldVersion | Denial::Unswitched => LinkRejection::Version,
             Denial::SecondProcess => LinkRejection::RunsElsewhere,
             Denial::RolledBack(_) => LinkRejection::DiskWentBack,
         }
@@ -89,8 +92,10 @@ struct IdentityConflict {
 #[derive(Debug, Default)]
 pub struct Admission {
     tuning: LinkTuning,
-    /// The oldest protocol version that a member may use.
+    /// The highest rule version among this node's shards. A member must support it.
     least_version: u16,
+    /// This process started with data, and none of its shards had reached [`OLDEST_VERSION`].
+    started_unswitched: bool,
     /// The other members.
     members: BTreeSet<NodeId>,
     /// The members that have accepted this process, or were unreachable, since it was last without any link.
@@ -111,6 +116,12 @@ impl Admission {
     /// Raises the minimum version, because the cluster now writes data that earlier versions cannot read.
     pub fn require(&mut self, version: u16) {
         self.least_version = self.least_version.max(version);
+    }
+
+    /// Rejects members of 0.8.0 until a shard has reached its rules. This node would switch the shards that it leads,
+    /// although those members may still have an older one beside them.
+    pub fn start_unswitched(&mut self) {
+        self.started_unswitched = true;
     }
 
     pub fn add_member(&mut self, node: NodeId) {
@@ -165,6 +176,10 @@ impl Admission {
         // Reject this in the handshake. A peer whose link closes after the handshake would redial without a pause.
         if version < self.least_version {
             return Err(Denial::OldVersion);
+        }
+        let is_unswitched = self.started_unswitched && self.least_version < OLDEST_VERSION;
+        if is_unswitched && version == OLDEST_VERSION {
+            return Err(Denial::Unswitched);
         }
         // Some members report another process with this identity, so this one may be a copy. A member that has just
         // restarted has no link to the original yet, and would accept the copy in its place.

@@ -84,13 +84,11 @@ struct ReturnPath {
 
 impl ReturnPath {
     fn send(mut self, body: Bytes) {
-        // Every release finds a response's request by its ID, on any lane.
+        // The receiver finds a response's request by its ID, on any lane.
         self.is_sent = if self.lane == Lane::Raft || body.len() <= SMALL_RESPONSE_MAX_BYTES {
             self.push(self.lane, Kind::Response, body)
-        } else if self.link.version.interleaves_large_responses() {
-            self.push(Lane::Snapshot, Kind::LargeResponse, body)
         } else {
-            self.push(Lane::Snapshot, Kind::Response, body)
+            self.push(Lane::Snapshot, Kind::LargeResponse, body)
         };
     }
 

@@ -20,7 +20,7 @@ use super::hello::{
 };
 use super::proof::{PROOF_BYTES, Proof, Side, matching_secret, prove, verify};
 use super::rejection::LinkRejection;
-use crate::cluster::known_disks::{DiskState, HistorySupport};
+use crate::cluster::known_disks::DiskState;
 use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::EdgeId;
 use crate::util::rng::rng;
@@ -74,7 +74,6 @@ pub struct Peer {
     /// The newest protocol version that both sides support.
     pub version: u16,
     pub disk_state: DiskState,
-    pub history: HistorySupport,
 }
 
 impl Peer {
@@ -88,7 +87,6 @@ impl Peer {
             address: extension.address.to_owned(),
             version,
             disk_state: identity.disk_state(),
-            history: if extension.history_check.is_some() { HistorySupport::Recorded } else { HistorySupport::Missing },
         }
     }
 }

@@ -12,8 +12,8 @@ use crate::ledger::model::version::Version;
 ///
 /// It equals the ledger's rule version, so it also shows which rules a peer supports.
 pub const VERSION: u16 = Version::NEWEST.0;
-/// The oldest supported protocol version.
-pub const OLDEST_VERSION: u16 = 1;
+/// The oldest supported protocol version, which is that of 0.8.0.
+pub const OLDEST_VERSION: u16 = Version::OLDEST_SERVED.0;
 /// Size of the hello prefix. Its layout is the same in every version and must never change.
 pub const PREFIX_BYTES: usize = 16;
 /// Maximum body size of a hello or verdict.
@@ -87,7 +87,7 @@ pub struct Hello<'a> {
     pub nonce: Nonce,
 }
 
-/// Fields appended to a hello or verdict. Earlier versions ignore and omit them; later versions may add more.
+/// Fields appended to a hello or verdict. Later versions may add more.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HelloExtension<'a> {
     /// The disk sync count at the start of this run, or 0 if syncs are not counted.
@@ -98,12 +98,12 @@ pub struct HelloExtension<'a> {
     pub address: &'a str,
     /// In a rejection, the address of the process that is accepted instead. Otherwise empty.
     pub other: &'a str,
-    /// Encoded separately, after the other fields. `None` from joiners and from versions without a run history.
+    /// Encoded separately, after the other fields. `None` to and from joiners.
     #[serde(skip)]
     pub history_check: Option<HistoryCheck>,
 }
 
-/// Asks the peer to check its run history, and shows that the sender keeps one too.
+/// Asks the peer to check its run history.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HistoryCheck {
     /// The last state of the peer's disk that the sender saw.
@@ -125,12 +125,9 @@ impl HelloExtension<'_> {
     }
 }
 
-/// Parses a body and its optional extension.
+/// Parses a body and its extension.
 fn read_body<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<(T, HelloExtension<'a>), LinkRejection> {
     let (read, rest) = postcard::take_from_bytes(body).map_err(|_| LinkRejection::Broken)?;
-    if rest.is_empty() {
-        return Ok((read, HelloExtension::default()));
-    }
     let (mut extension, rest): (HelloExtension<'a>, _) = postcard::take_from_bytes(rest).map_err(|_| LinkRejection::Broken)?;
     if !rest.is_empty() {
         extension.history_check = Some(postcard::from_bytes(rest).map_err(|_| LinkRejection::Broken)?);
@@ -253,16 +250,8 @@ mod tests {
     }
 
     #[test]
-    fn hello_without_extension_is_accepted() {
-        let hello = Hello { role: Role::Member, to: NodeId(1), from: identity("n1"), nonce: [7; 32] };
-        let earlier = Hello { from: Identity { extension: HelloExtension::default(), ..hello.from }, ..hello };
-        let bytes = postcard::to_vec(&hello).unwrap();
-        assert_eq!(Hello::read(&bytes), Ok(earlier));
-    }
-
-    #[test]
-    fn hello_without_history_check_is_accepted() {
-        let mut hello = Hello { role: Role::Member, to: NodeId(1), from: identity("n1"), nonce: [7; 32] };
+    fn joiner_sends_no_history_check() {
+        let mut hello = Hello { role: Role::Joiner, to: NodeId(1), from: identity("n1"), nonce: [7; 32] };
         let bytes = postcard::to_vec(&(hello, 7_u64, u64::MAX, "10.0.0.1:7401", "")).unwrap();
         hello.from.extension.history_check = None;
         assert_eq!(Hello::read(&bytes), Ok(hello));
@@ -307,7 +296,7 @@ mod tests {
     #[test]
     fn names_with_control_characters_are_rejected() {
         let forged = Hello { role: Role::Member, to: NodeId(1), from: identity("n1\nn2"), nonce: [0; 32] };
-        let bytes = postcard::to_vec(&forged).unwrap();
+        let bytes = postcard::to_vec(&(forged, forged.from.extension)).unwrap();
         assert_eq!(Hello::read(&bytes), Err(LinkRejection::Broken));
     }
 }

@@ -15,7 +15,7 @@ use super::shared::LinkState;
 use crate::cluster::format;
 use crate::interfaces::peers::{Lane, NodeId};
 
-/// The service number of an introduction. It is not that of any service, so older nodes ignore the message.
+/// The service number of an introduction. It is not that of any service.
 pub const SERVICE: u8 = 0;
 
 /// Introduces a member that has completed a handshake at `source`.

@@ -56,7 +56,7 @@ pub struct NodeInfo {
     pub uuid: String,
     pub node: NodeId,
     pub name: String,
-    /// The advertised address. Earlier versions do not report one; the dialed address is used instead.
+    /// The advertised address. If the node reports none, the dialed address is used instead.
     pub address: String,
 }
 

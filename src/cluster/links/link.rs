@@ -26,14 +26,11 @@ use super::shared::LinkState;
 use super::socket::{Duplex, Reading, Writing};
 use crate::interfaces::network::LinkUp;
 use crate::interfaces::peers::{Lane, PeerError, Service};
-use crate::ledger::model::version::Version;
 use crate::util::clock;
 
 /// A link to one peer.
 pub struct Link {
     pub up: LinkUp,
-    /// The newest protocol version that both ends support.
-    pub version: Version,
     pub lanes: Lanes,
     pub requests: Arc<PendingRequests>,
     pub meters: Meters,
@@ -50,14 +47,13 @@ pub struct Link {
 impl Link {
     /// Creates a link. Start it with [`Link::run`].
     #[must_use]
-    pub fn new(up: LinkUp, version: Version, shared: &LinkState) -> Arc<Link> {
+    pub fn new(up: LinkUp, shared: &LinkState) -> Arc<Link> {
         let tuning = &shared.config.tuning;
         Arc::new(Link {
             lanes: Lanes::new(tuning.lane_limits()),
             requests: PendingRequests::new(tuning.asks_max),
             meters: Meters::new(&up.name),
             up,
-            version,
             message_max_bytes: tuning.frame_max_bytes,
             last_received_ms: AtomicU64::new(clock::monotonic_ms()),
             started: clock::monotonic(),

@@ -1,4 +1,5 @@
-//! Finds the members with which a handshake fails because the two nodes have different TLS settings or secrets.
+//! Finds the members with which a handshake fails because the two nodes have different TLS settings, secrets or
+//! versions.
 //!
 //! A member without a link is dialed continually, and each attempt gives its current mismatch. An open link hides one:
 //! after an operator replaces the authority on one node, the cluster works until that link next breaks. [`probe`]
@@ -38,6 +39,8 @@ pub(crate) enum Mismatch {
         "the nodes have no cluster secret in common; hint: keep the old secret in cluster.secret_file until every node has the new one"
     )]
     Secret,
+    #[error("{}", LinkRejection::Version)]
+    Version,
 }
 
 impl Mismatch {
@@ -54,6 +57,9 @@ impl Mismatch {
         match error {
             HandshakeError::Rejected(LinkRejection::Tls) => Some(Mismatch::PeerWithTls),
             HandshakeError::RejectedBy { rejection: LinkRejection::WrongSecret, .. } => Some(Mismatch::Secret),
+            HandshakeError::Rejected(LinkRejection::Version) | HandshakeError::RejectedBy { rejection: LinkRejection::Version, .. } => {
+                Some(Mismatch::Version)
+            }
             // In TLS 1.3, a dialer learns only with its first read that the peer has rejected its certificate.
             HandshakeError::Io(error) => Mismatch::of_certificate(error),
             HandshakeError::Rejected(_) | HandshakeError::RejectedBy { .. } | HandshakeError::GivenUp => None,

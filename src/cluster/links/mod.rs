@@ -14,7 +14,6 @@
 //! - The handshake authenticates the peer. Confidentiality and integrity of later traffic require TLS.
 
 mod accepting;
-#[doc(hidden)]
 pub mod admission;
 mod pending_requests;
 mod config;
@@ -137,7 +136,7 @@ impl Links {
         self.shared.admission(|admission| admission.require(version.0));
     }
 
-    /// Returns the members with which the last handshake failed because of TLS settings or secrets.
+    /// Returns the members with which the last handshake failed because of TLS settings, secrets or versions.
     pub(crate) fn mismatches(&self) -> BTreeMap<NodeId, Mismatch> {
         self.shared.members().mismatches()
     }
@@ -270,6 +269,10 @@ impl Network for Links {
         self.shared.removed()
     }
 
+    fn start_unswitched(&self) {
+        self.shared.admission(admission::Admission::start_unswitched);
+    }
+
     fn is_heard(&self) -> bool {
         self.shared.admission(Admission::is_admitted)
     }
@@ -302,20 +305,5 @@ impl Network for Links {
         if tokio::time::timeout(timeout, join_all(links.iter().map(|link| link.finished()))).await.is_err() {
             error!("timed out waiting for a link to close");
         }
-    }
-}
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::{
-    JoinerConfig as GuestConfig, JoinerError as GuestError, LaneLimit as LaneBound, LinkRejection as LinkRefusal, NodeInfo as Host,
-    ProbeResult as Seen, ProbedAddress as Place, StartupListener as Answering, members_at as hosts_at, probe_address as look_at,
-    send_join_request as ask_as_guest,
-};
-#[doc(hidden)]
-impl Links {
-    #[must_use]
-    pub fn knows_anybody(&self) -> bool {
-        self.has_peers()
     }
 }

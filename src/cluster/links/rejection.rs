@@ -24,7 +24,9 @@ pub enum LinkRejection {
     WrongSecret = 2,
     #[error("the node belongs to another cluster; hint: check the peer's address")]
     WrongCluster = 3,
-    #[error("no common protocol version; hint: upgrade one release at a time")]
+    #[error(
+        "the nodes' versions cannot share a cluster; hint: only 0.8.0 is upgraded node by node, after its formats have switched; otherwise stop all nodes, and start them with the new version"
+    )]
     Version = 4,
     #[error("the node was removed from the cluster; hint: engage join … --set-aside keeps its old data and adds it as a new node")]
     Removed = 5,

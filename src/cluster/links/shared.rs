@@ -22,7 +22,6 @@ use super::rejection::{LinkRejection, RejectionLog};
 use super::socket::Duplex;
 use crate::interfaces::network::{IdentityRejection, LinkUp, LinkWatch};
 use crate::interfaces::peers::NodeId;
-use crate::ledger::model::version::Version;
 use crate::util::clock;
 
 type LinkTable = BTreeMap<NodeId, Arc<Link>>;
@@ -187,8 +186,13 @@ impl LinkState {
             Denial::OldVersion if should_log() => {
                 warn!(%node, name, "member's version is too old to read the cluster's data; hint: upgrade that node");
             }
+            Denial::Unswitched if should_log() => warn!(
+                %node,
+                name,
+                "member runs version 0.8.0, but this node's data has not switched to that release's formats; hint: start this node with 0.8.0 until `engage status` reports the switch, or stop all nodes and start them with the new version"
+            ),
             Denial::RolledBack(why) if should_log() => error!(%node, name, address, %why, "the disk of a member has gone back in time"),
-            Denial::OldVersion | Denial::RolledBack(_) | Denial::Stopping | Denial::Deferred => {}
+            Denial::OldVersion | Denial::Unswitched | Denial::RolledBack(_) | Denial::Stopping | Denial::Deferred => {}
         }
         rejection.into()
     }
@@ -240,14 +244,14 @@ impl LinkState {
         if let Some(old) = established.get(&peer.node) {
             return Registration::Blocked(Arc::clone(old));
         }
-        self.config.disks.admit(peer.node, peer.disk_state, peer.history);
+        self.config.disks.admit(peer.node, peer.disk_state);
         member.link_count += 1;
         self.admission(|admission| admission.link_up(peer.node));
         member.version = Some(peer.version);
         member.name = Some(peer.name.clone());
         member.mismatch = None;
         let up = LinkUp { node: peer.node, link: member.link_count, run: peer.run, name: peer.name.clone() };
-        let link = Link::new(up, Version(peer.version), self);
+        let link = Link::new(up, self);
         established.insert(peer.node, Arc::clone(&link));
         self.established.store(Arc::new(established));
         Registration::Link(link)

@@ -21,7 +21,7 @@ use super::tls::LinkTls;
 use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::EdgeId;
 
-/// Requests the node's settings. Earlier versions treat it as a join request.
+/// Requests the node's settings.
 pub(super) const SETTINGS_REQUEST: &[u8] = b"settings";
 /// Requests allowed per connection: one for the node's report and one for its settings.
 const REQUESTS_MAX: usize = 2;

@@ -104,16 +104,6 @@ impl Serve for Addresses {
         debug!(node = from.0, "dropped request to the address service");
     }
 }
-#[doc(hidden)]
-impl Addresses {
-    pub async fn tell(self: Arc<Self>) {
-        self.announce().await
-    }
-}
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::announce_moved_members as speak_up;
 
 #[cfg(test)]
 mod tests {

@@ -9,7 +9,6 @@ use crate::cluster::meta::group::{MetaLog, propose};
 use crate::cluster::meta::{MemberStatus, MetaState};
 use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
-use crate::ledger::model::version::Version;
 
 /// Validates and proposes a request. This node must lead the metadata group.
 pub(crate) async fn decide(directory: &Directory, log: &dyn MetaLog, request: Request) -> Decision {
@@ -20,9 +19,6 @@ pub(crate) async fn decide(directory: &Directory, log: &dyn MetaLog, request: Re
         Request::Join(JoinRequest { introduction, settings }) => {
             let same_name = state.named(&introduction.name).map(|(node, _)| node);
             Command::AddNode { introduction, settings, replaces: same_name.filter(|node| !directory.is_reachable(*node)) }
-        }
-        Request::SetProfile { .. } if log.version().max(state.version()) < Version::NODE_PROFILES => {
-            return Err(DecisionError::Unsupported);
         }
         Request::SetProfile { node, profile } => Command::SetProfile { node, profile },
         Request::Drain { name } => Command::Drain { node: named(&state, &name)? },

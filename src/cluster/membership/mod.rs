@@ -152,14 +152,15 @@ impl Membership {
             // A node that does not know the leader yet asks any peer.
             let decision = match self.parts.log.leader().or_else(|| hint.take()).or_else(|| self.next_linked_node(&mut turn)) {
                 Some(leader) if leader == me => decide(&self.parts.directory, self.parts.log.as_ref(), request.clone()).await,
-                Some(leader) if self.cannot_decode(leader, &request) => Err(DecisionError::Unsupported),
                 Some(leader) => self.forward_to_leader(leader, body.clone()).await,
                 None => Err(DecisionError::Unavailable),
             };
             match decision {
                 Err(DecisionError::NotLeader { leader: Some(leader) }) if leader != me => hint = Some(leader),
-                Err(DecisionError::NotLeader { .. } | DecisionError::Unavailable) => tokio::time::sleep(PAUSE).await,
-                Ok(_) | Err(DecisionError::UnknownName | DecisionError::WouldLoseMajority { .. } | DecisionError::Unsupported) => {
+                Err(DecisionError::NotLeader { .. } | DecisionError::Unavailable | DecisionError::Unsupported) => {
+                    tokio::time::sleep(PAUSE).await
+                }
+                Ok(_) | Err(DecisionError::UnknownName | DecisionError::WouldLoseMajority { .. }) => {
                     return decision;
                 }
             }

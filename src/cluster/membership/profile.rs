@@ -9,28 +9,17 @@ use super::Membership;
 use super::wire::{DecisionError, Request};
 use crate::cluster::meta::command::Reply;
 use crate::cluster::meta::{MemberStatus, NodeProfile};
-use crate::interfaces::peers::NodeId;
-use crate::ledger::model::version::Version;
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Membership {
-    /// Reports the profile before the node announces itself, so that its first placement is already right. An edge node
-    /// waits until the cluster has recorded its role, because it would otherwise get replicas. A zone can follow later.
+    /// Reports the profile before the node announces itself, so that its first placement is already right. It waits until
+    /// the cluster has recorded the profile, because an edge node would otherwise get replicas.
     pub async fn report_profile(&self, profile: &NodeProfile) {
         if *profile == NodeProfile::default() {
             return;
         }
-        let mut has_warned = false;
-        while let Err(error) = self.set_profile(profile).await {
-            if error == DecisionError::Unsupported {
-                if !profile.is_edge {
-                    return;
-                }
-                if !std::mem::replace(&mut has_warned, true) {
-                    warn!("an edge node cannot join until all members support edge nodes; hint: finish the upgrade");
-                }
-            }
+        while self.set_profile(profile).await.is_err() {
             tokio::time::sleep(RETRY_INTERVAL).await;
         }
     }
@@ -39,7 +28,7 @@ impl Membership {
     pub async fn keep_profile(self: Arc<Self>, profile: NodeProfile) {
         let directory = &self.parts.directory;
         let (me, mut states) = (directory.node(), directory.meta().watch());
-        let (mut has_warned_of_version, mut has_warned_of_role) = (false, false);
+        let mut has_warned_of_role = false;
         loop {
             let state = states.borrow_and_update().clone();
             let is_member = matches!(state.standing(me), Some(MemberStatus::Ready | MemberStatus::Draining));
@@ -48,10 +37,8 @@ impl Membership {
                 warn!("--edge is ignored because this node joined without it; hint: drain and remove the node, then join with --set-aside");
             }
             if is_member && recorded.zone != profile.zone {
-                let is_unsupported = self.set_profile(&profile).await == Err(DecisionError::Unsupported);
-                if is_unsupported && !std::mem::replace(&mut has_warned_of_version, true) {
-                    warn!("node.zone takes effect once all members support zones; hint: finish the upgrade");
-                }
+                // The next pass retries after a failure.
+                self.set_profile(&profile).await.ok();
                 tokio::time::sleep(RETRY_INTERVAL).await;
             } else if states.changed().await.is_err() {
                 return;
@@ -62,16 +49,5 @@ impl Membership {
     /// A rejection means that this node was removed, which its announcement reports.
     async fn set_profile(&self, profile: &NodeProfile) -> Result<Reply, DecisionError> {
         self.request(Request::SetProfile { node: self.parts.directory.node(), profile: profile.clone() }).await
-    }
-
-    /// Whether a peer runs a version that would not respond to the request.
-    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
-    pub(super) fn cannot_decode(&self, peer: NodeId, request: &Request) -> bool {
-        match request {
-            Request::SetProfile { .. } => {
-                self.parts.directory.is_reachable(peer) && self.parts.peers.version_of(peer) < Version::NODE_PROFILES
-            }
-            Request::Found { .. } | Request::Join(_) | Request::Announce { .. } | Request::Drain { .. } | Request::Remove { .. } => false,
-        }
     }
 }

@@ -85,7 +85,7 @@ pub fn encode_bootstrap_settings(settings: &Settings) -> Bytes {
     format::encode(settings)
 }
 
-/// Decodes a bootstrap node's settings. Returns `None` for earlier versions, which do not send them.
+/// Decodes a bootstrap node's settings. Returns `None` if it sent none.
 #[must_use]
 pub fn decode_bootstrap_settings(body: &[u8]) -> Option<Settings> {
     format::decode(body).ok()
@@ -129,13 +129,7 @@ pub(crate) enum DecisionError {
     UnknownName,
     #[error("shard {shard} would lose its quorum")]
     WouldLoseMajority { shard: ShardId },
-    #[error("a member runs an earlier version, or has not been reached yet")]
+    /// From a leader of 0.8.0 that does not know every member's version yet.
+    #[error("a member has not been reached yet")]
     Unsupported,
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::{
-    decode_bootstrap_settings as read_founder_settings, decode_join_response as read_answer, encode_bootstrap_settings as founder_settings,
-    encode_retry_later as not_now,
-};

@@ -85,7 +85,3 @@ pub enum MetaRejection {
     #[error("the nodes have changed since the placement was computed")]
     Stale,
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::MetaRejection as MetaRefusal;

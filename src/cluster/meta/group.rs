@@ -12,7 +12,6 @@ use super::command::{Command, MetaRejection, Reply};
 use crate::cluster::format::{self, Unreadable};
 use crate::interfaces::ProposeError;
 use crate::interfaces::peers::NodeId;
-use crate::ledger::model::version::Version;
 use crate::shard::{Replicated, SavedStateError};
 
 /// This node's replica of the cluster metadata. Reads are cheap, and watchers are notified of changes.
@@ -94,10 +93,6 @@ pub trait MetaLog: Send + Sync {
     fn leader(&self) -> Option<NodeId>;
     /// Watches the term in which this node leads, set once it has applied an entry of that term.
     fn leading(&self) -> watch::Receiver<Option<u64>>;
-    /// Returns the newest rule version that all members are known to support.
-    fn version(&self) -> Version {
-        Version::NEWEST
-    }
     /// Whether the group may still count `node` towards its quorum, according to the local replica.
     fn may_need_vote_of(&self, _node: NodeId) -> bool {
         false

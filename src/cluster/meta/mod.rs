@@ -15,7 +15,6 @@ use serde::{Deserialize, Serialize};
 pub use self::profile::NodeProfile;
 use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::{EdgeId, ShardId};
-use crate::ledger::model::version::Version;
 
 /// Maximum number of members, not counting removed nodes.
 pub const NODES_MAX: usize = 128;
@@ -152,12 +151,6 @@ impl MetaState {
         self.profiles.get(&node).unwrap_or(&DEFAULT)
     }
 
-    /// Returns the oldest rule version whose nodes can read this state.
-    #[must_use]
-    pub fn version(&self) -> Version {
-        if self.profiles.is_empty() { Version::RELEASED } else { Version::NODE_PROFILES }
-    }
-
     /// Looks up a member by name.
     #[must_use]
     pub fn named(&self, name: &str) -> Option<(NodeId, &Member)> {
@@ -186,7 +179,3 @@ impl MetaState {
         self.meta_voters.contains(&node) || self.placement.values().any(|placed| placed.voters.contains(&node))
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::{MemberStatus as Standing, ShardPlacement as Placed};

@@ -163,11 +163,3 @@ impl Session {
         }
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-impl Session {
-    pub fn tend(&mut self, observed: &ShardObservation<'_>, output: &mut Output) -> Option<(Owner, ToOwner)> {
-        self.maintain(observed, output)
-    }
-}

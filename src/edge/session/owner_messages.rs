@@ -28,8 +28,6 @@ pub struct EdgeContext<'a> {
     pub node: &'a str,
     pub limits: &'a Limits,
     pub now: Instant,
-    /// Whether a welcome lists the feature `request`.
-    pub accepts_requests: bool,
 }
 
 impl Session {
@@ -91,8 +89,7 @@ impl Session {
             },
             Item::Notice { id, payload, at } => output.send(&ServerMessage::Notice { id: &id, payload: &payload, at }),
             // Only a user's token can be posted as a renewal.
-            Item::Renew { .. } | Item::NewToken(_) if self.is_visitor || self.is_link() => {}
-            Item::Renew { expires_at_ms } => output.expires_at_ms = Some(expires_at_ms),
+            Item::NewToken(_) if self.is_visitor || self.is_link() => {}
             Item::NewToken(token) => {
                 output.expires_at_ms = Some(token.expires_at_ms);
                 self.renew((token.tags, token.issued_at), context.now);
@@ -150,9 +147,8 @@ impl Session {
             heartbeat_ms: context.limits.heartbeat_ms,
             max_in_flight: self.max_in_flight,
             acks: &acks,
-            dismissals: dismissals.as_deref(),
+            dismissals: &dismissals,
             link_schemes: &context.limits.link_schemes,
-            accepts_requests: context.accepts_requests,
         };
         output.send(&ServerMessage::Welcome(welcome));
     }
@@ -162,7 +158,7 @@ impl Session {
             // The hello's acks are applied only in these two cases.
             if matches!(why, AttachRefused::TooManyDevices | AttachRefused::Merged) {
                 let (acks, dismissals) = hello_responses(acks, hello.hello_acks);
-                for (response, reference) in acks.into_iter().chain(dismissals.into_iter().flatten()) {
+                for (response, reference) in acks.into_iter().chain(dismissals) {
                     output.send(&response.message(reference));
                 }
             }
@@ -295,8 +291,8 @@ impl Session {
 type Responses = Vec<(AckResponse, Option<i64>)>;
 
 /// Merges the ledger's replies with the entries that the edge rejected, in the order of the hello. Returns the responses
-/// to the acks and those to the dismissals, which are `None` if a shard with older rules ignored them.
-fn hello_responses(replies: Vec<AckReply>, hello_acks: HelloAcks) -> (Responses, Option<Responses>) {
+/// to the acks and those to the dismissals.
+fn hello_responses(replies: Vec<AckReply>, hello_acks: HelloAcks) -> (Responses, Responses) {
     let mut responses: Vec<AckResponse> = replies.into_iter().map(AckResponse::from).collect();
     for (index, refusal) in hello_acks.refused {
         responses.insert(index.min(responses.len()), AckResponse::Error(refusal));
@@ -306,7 +302,7 @@ fn hello_responses(replies: Vec<AckReply>, hello_acks: HelloAcks) -> (Responses,
     let mut acks: Responses = responses.into_iter().zip(hello_acks.references).collect();
     acks.iter_mut().for_each(|(response, reference)| response.refer_to(*reference));
     let dismissals = acks.split_off(ack_count.min(acks.len()));
-    (acks, Some(dismissals).filter(|dismissals| dismissals.len() == hello_acks.dismissal_count))
+    (acks, dismissals)
 }
 
 fn count_response(response: &AckResponse) {

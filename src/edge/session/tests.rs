@@ -69,7 +69,7 @@ impl Fixture {
 
     fn take(&mut self, items: Vec<Item>) -> Vec<String> {
         let mut output = Output::default();
-        self.session.take(items, &EdgeContext { node: "n1", limits: &self.limits, now: self.now, accepts_requests: true }, &mut output);
+        self.session.take(items, &EdgeContext { node: "n1", limits: &self.limits, now: self.now }, &mut output);
         self.client_messages(output)
     }
 

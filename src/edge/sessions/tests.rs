@@ -76,7 +76,7 @@ impl TestNode {
     /// Returns the messages sent to the other node's connections.
     fn sent(&self) -> Vec<ToEdge> {
         let to_edge = |(to, envelope): (NodeId, SessionMessage)| match envelope {
-            SessionMessage::ToEdge(to_edge) if to == OTHER => Some(to_edge),
+            SessionMessage::ToEdge(to_edge) | SessionMessage::ToEdgeCached { message: to_edge, .. } if to == OTHER => Some(to_edge),
             _ => None,
         };
         self.peers.take().into_iter().filter_map(to_edge).collect()
@@ -255,18 +255,6 @@ async fn unknown_payload_causes_a_reattach() {
 }
 
 #[actix_web::test]
-async fn message_uses_recipient_version() {
-    tokio::time::pause();
-    let node = TestNode::new(offering());
-    node.owners.set(Some(owner(OTHER, 2)));
-    let key = Key { id: engagement("a"), window: window("w1") };
-    let data = Payload("\"later\"".into());
-    let posted = |message| ToOwner::Posted { user: user("u1"), device: device("phone"), said: vec![message] };
-    assert!(node.sessions.post(posted(DeviceMessage::dismiss(key.clone(), Some(data.clone())))).is_ok());
-    assert_eq!(node.peers.take(), [(OTHER, SessionMessage::ToOwner(posted(DeviceMessage::DismissWithData { key, data, number: 0 })))]);
-}
-
-#[actix_web::test]
 async fn attach_is_retried_until_owner_is_reachable() {
     tokio::time::pause();
     let node = TestNode::new(offering());
@@ -325,14 +313,7 @@ async fn remote_connection_is_served_like_local() {
     assert_eq!(node.next_sent().await.items, [Item::Visible(Visibility::Hidden)]);
     let token = NewToken { expires_at_ms: 9, tags: Tags::default(), issued_at: 7 };
     node.receive(ToOwner::NewToken { user: user("u1"), device: device("laptop"), token: token.clone() });
-    assert_eq!(node.next_sent().await.items, [Item::NewToken(token.clone())]);
-    node.peers.downgrade();
-    let renew = ToOwner::Renew { user: user("u1"), device: device("laptop"), expires_at_ms: 9 };
-    for message in [ToOwner::NewToken { user: user("u1"), device: device("laptop"), token }, renew] {
-        node.receive(message);
-        assert_eq!(node.next_sent().await.items, [Item::Renew { expires_at_ms: 9 }], "an older node gets only the expiry");
-    }
-    node.receive(hide());
+    assert_eq!(node.next_sent().await.items, [Item::NewToken(token)]);
     // The edge must learn of an ack posted outside the connection.
     let posted = Command::Ack { user: user("u1"), by: By::posted(device("laptop")), ack: ack("a") };
     assert!(node.registry.call(posted).await.is_ok());
@@ -369,17 +350,14 @@ async fn transit_delay_has_threshold_and_cap() {
 }
 
 #[actix_web::test]
-async fn attach_is_timestamped_for_newer_nodes() {
+async fn attach_is_timestamped() {
     tokio::time::pause();
     let node = TestNode::new(FakeLedger::accepting_all());
     node.owners.set(Some(owner(OTHER, 2)));
-    let _newer = node.connect(attach("phone", 1));
+    let _phone = node.connect(attach("phone", 1));
     let sent = node.peers.take_as_sent();
     let [(OTHER, SessionMessage::ToOwnerAt { sent_at_ms, message: ToOwner::Attach { .. } })] = &sent[..] else { panic!("{sent:?}") };
     assert!(*sent_at_ms <= clock::monotonic_ms());
-    node.peers.downgrade();
-    let _older = node.connect(attach("laptop", 2));
-    assert!(matches!(&node.peers.take_as_sent()[..], [(OTHER, SessionMessage::ToOwner(ToOwner::Attach { .. }))]));
 }
 
 #[actix_web::test]

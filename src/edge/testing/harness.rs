@@ -21,7 +21,6 @@ use crate::interfaces::peers::{Lane, NodeId, PeerError, Peers, Service};
 use crate::ledger::model::command::Attach;
 use crate::ledger::model::ids::{EdgeId, ShardId, UserId};
 use crate::ledger::model::time::Millis;
-use crate::ledger::model::version::Version;
 use crate::owner::limits::Limits;
 use crate::owner::registry::OwnedShards;
 use crate::owner::registry::{ClusterUsers, Registry, Shared};
@@ -128,7 +127,6 @@ impl Owners for FakeOwners {
 #[derive(Default)]
 pub struct FakePeers {
     is_down: AtomicBool,
-    is_old: AtomicBool,
     sent: Mutex<Vec<(NodeId, SessionMessage)>>,
 }
 
@@ -158,24 +156,10 @@ impl FakePeers {
     pub fn come_up(&self) {
         self.is_down.store(false, SeqCst);
     }
-
-    /// Makes the other nodes report a version that does not support `NewToken`.
-    pub fn downgrade(&self) {
-        self.is_old.store(true, SeqCst);
-    }
 }
 
 #[async_trait]
 impl Peers for FakePeers {
-    /// Simulates a member that this node has never connected to.
-    fn version(&self) -> Version {
-        Version::RELEASED
-    }
-
-    fn version_of(&self, _: NodeId) -> Version {
-        if self.is_old.load(SeqCst) { Version::THIRD } else { Version::FIFTH }
-    }
-
     fn tell(&self, to: NodeId, lane: Lane, service: Service, body: Bytes) -> Result<(), PeerError> {
         assert_eq!((lane, service), (Lane::Session, Service::Session));
         if self.is_down.load(SeqCst) {

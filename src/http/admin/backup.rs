@@ -34,7 +34,7 @@ use crate::http::state::Api;
 #[utoipa::path(
     get, path = "/v1/cluster/backup", tag = "cluster", operation_id = "backupShard",
     params(("shard" = u16, Query, description = "Shard number, starting at 0.", minimum = 0, maximum = 1023),
-        ("cut" = Option<u64>, Query, description = "A random number that identifies the backup. Rejected while a shard's owner runs a release before 0.3.0.", minimum = 0)),
+        ("cut" = Option<u64>, Query, description = "A random number that identifies the backup.", minimum = 0)),
     responses(
         (status = 200, description = "A snapshot that contains everything confirmed before the request.", body = schemas::Octets, content_type = "application/octet-stream"),
         (status = 307, description = "Another node owns the shard. `Location` points to that node."),
@@ -53,7 +53,6 @@ pub async fn shard(api: web::Data<Api>, cluster: web::Data<Cluster>, request: Ht
             Ok(chunks) => chunks,
             Err(CutError::NotOwner) => return to_owner(&cluster, shard, cut),
             Err(error @ CutError::Unavailable(_)) => return Err(Problem::new(Code::Unavailable, error.to_string())),
-            Err(error @ CutError::OlderRelease) => return Err(Problem::new(Code::BadRequest, error.to_string()).field("cut")),
             Err(error @ CutError::Lost) => return Err(Problem::new(Code::NotFound, error.to_string())),
         },
         None => match cluster.backup.shard(shard).await {

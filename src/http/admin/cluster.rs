@@ -332,13 +332,3 @@ fn shard_body(shard: ShardView, name: &dyn Fn(NodeId) -> String) -> ShardBody {
         lag: shard.lag,
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::ChangeBody as ChangeAnswer;
-#[doc(hidden)]
-pub use self::ClusterBody as ClusterAnswer;
-#[doc(hidden)]
-pub use self::NodeBody as NodeAnswer;
-#[doc(hidden)]
-pub use self::ShardBody as ShardAnswer;

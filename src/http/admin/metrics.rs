@@ -262,23 +262,3 @@ fn owned_shard_body(shard: OwnedShardMetrics, names: &BTreeMap<NodeId, String>) 
         ledger_bytes: shard.ledger_bytes,
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::BoundsBody as BoundsAnswer;
-#[doc(hidden)]
-pub use self::CountsBody as CountsAnswer;
-#[doc(hidden)]
-pub use self::DiskBody as DiskAnswer;
-#[doc(hidden)]
-pub use self::FiguresBody as FiguresAnswer;
-#[doc(hidden)]
-pub use self::LinkBody as LinkAnswer;
-#[doc(hidden)]
-pub use self::MemberBody as MemberAnswer;
-#[doc(hidden)]
-pub use self::NodeFiguresBody as NodeFiguresAnswer;
-#[doc(hidden)]
-pub use self::OwnedBody as OwnedAnswer;
-#[doc(hidden)]
-pub use self::TimesBody as TimesAnswer;

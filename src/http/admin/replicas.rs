@@ -58,9 +58,3 @@ fn to_body(states: ReplicaStates) -> ReplicasBody {
     };
     ReplicasBody { node: states.node, replicas: states.replicas.into_iter().map(one).collect() }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::ReplicaBody as ReplicaAnswer;
-#[doc(hidden)]
-pub use self::ReplicasBody as ReplicasAnswer;

@@ -30,7 +30,7 @@ pub struct ShedBody {
     responses(
         (status = 200, description = "The clients were asked to reconnect.", body = ShedBody),
         (status = 404, description = "`not_found`: the cluster has no such node."),
-        (status = 503, description = "`unavailable`: the node is unreachable, runs an older version, or did not respond in time. After a timeout, it may have closed the connections."),
+        (status = 503, description = "`unavailable`: the node is unreachable, or did not respond in time. After a timeout, it may have closed the connections."),
     ),
 )]
 pub async fn shed(nodes: web::Data<dyn Shed>, request: HttpRequest) -> Result<HttpResponse, Problem> {

@@ -14,12 +14,12 @@ use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
 use crate::http::request::body::{self, BodyLimits};
 use crate::http::spec::openapi::{enums, schemas};
-use crate::http::state::{Api, CallError};
+use crate::http::state::Api;
 use crate::ledger::model::ids::{ShardId, UserId};
 use crate::ledger::reads::usage::ValueType;
 use crate::protocol::api::estimate::{self, EstimateRequest, LookupKey, LookupRequest, UsersRequest};
 use crate::protocol::api::fields::BodyError;
-use crate::services::audiences::{self, AttributeList, Estimate, ListedAttribute, SampleError, SearchPosition};
+use crate::services::audiences::{self, AttributeList, Estimate, ListedAttribute, SearchPosition};
 use crate::services::campaigns::Campaigns;
 
 /// Enough for the longest values.
@@ -75,8 +75,7 @@ pub async fn estimate(
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
     let EstimateRequest { audience, rollout, warnings: faults } = estimate::read(&read(&api, &request, payload).await?)?;
-    let Estimate { user_count, known, warnings: findings } =
-        audiences::estimate(api.read.as_ref(), &audience, rollout).await.map_err(|error| to_problem(&api, error))?;
+    let Estimate { user_count, known, warnings: findings } = audiences::estimate(api.read.as_ref(), &audience, rollout).await?;
     let follow_ups = campaigns.follow_up_warnings(&audience).await?;
     warnings::warn(&request, faults.iter().map(ToString::to_string).chain(follow_ups).chain(findings).collect());
     Ok(HttpResponse::Ok().json(AudienceEstimate { users: user_count, known: known.count, exact: known.is_exact, warnings: Vec::new() }))
@@ -102,7 +101,7 @@ pub struct AudienceUsers {
 pub async fn users(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let UsersRequest { audience, limit, after } = estimate::read_users(&read(&api, &request, payload).await?)?;
     let start = start_of(&api, after.as_deref())?;
-    let (users, next) = audiences::members(api.read.as_ref(), &audience, start, limit).await.map_err(|error| to_problem(&api, error))?;
+    let (users, next) = audiences::members(api.read.as_ref(), &audience, start, limit).await?;
     Ok(HttpResponse::Ok().json(AudienceUsers { users, next: next.map(to_cursor) }))
 }
 
@@ -144,7 +143,7 @@ pub async fn look_up(api: web::Data<Api>, request: HttpRequest, payload: web::Pa
         LookupKey::Id => audiences::known_ids(api.read.as_ref(), &values).await.map(|matches| (matches, None)),
         LookupKey::Email => audiences::users_by_email(api.read.as_ref(), &values, start).await,
     };
-    let (matches, next) = found.map_err(|error| to_problem(&api, error))?;
+    let (matches, next) = found?;
     let matches = matches.into_iter().map(|(value, user)| LookupMatch { value, user }).collect();
     Ok(HttpResponse::Ok().json(LookupMatches { matches, next: next.map(to_cursor) }))
 }
@@ -173,18 +172,10 @@ fn parse_cursor(cursor: &str) -> Option<SearchPosition> {
     responses((status = 200, description = "The names, with their types and common values.", body = AttributesInUse)),
 )]
 pub async fn attributes(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
-    let AttributeList { attributes, known, is_truncated } =
-        audiences::attributes(api.read.as_ref()).await.map_err(|error| to_problem(&api, error))?;
+    let AttributeList { attributes, known, is_truncated } = audiences::attributes(api.read.as_ref()).await?;
     if is_truncated {
         warnings::warn(&request, vec!["the users have too many names or values, so rare ones may be missing".to_owned()]);
     }
     let attributes = attributes.into_iter().map(|ListedAttribute { name, types, values }| AttributeInUse { name, types, values }).collect();
     Ok(HttpResponse::Ok().json(AttributesInUse { attributes, known: known.count, exact: known.is_exact }))
-}
-
-fn to_problem(api: &Api, error: SampleError) -> Problem {
-    match error {
-        SampleError::Unsupported => api.unavailable(CallError::TooNew),
-        SampleError::Read(error) => error.into(),
-    }
 }

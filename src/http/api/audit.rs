@@ -8,7 +8,8 @@ use utoipa::ToSchema;
 use crate::http::middleware::audit::AUDIT_SHARD;
 use crate::http::problem::Problem;
 use crate::http::request::input::Query;
-use crate::http::state::{Api, CallError};
+use crate::http::state::Api;
+use crate::interfaces::ReadError;
 use crate::ledger::audit::{AUDIT_ENTRIES_MAX, AuditEntry};
 use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 
@@ -56,7 +57,7 @@ pub async fn list(api: web::Data<Api>, request: HttpRequest) -> Result<HttpRespo
     let limit = Query::read(&request, &["limit"])?.number("limit", 1..=AUDIT_ENTRIES_MAX as u64)?;
     let limit = limit.and_then(|limit| usize::try_from(limit).ok()).unwrap_or(AUDIT_ENTRIES_MAX);
     let TargetingReply::Audit(entries) = api.read.targeting(AUDIT_SHARD, &TargetingQuery::Audit { limit }).await? else {
-        return Err(api.unavailable(CallError::TooNew));
+        return Err(ReadError.into());
     };
     let entries = entries.into_iter().map(AuditRecord::from).collect();
     Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(AuditLog { entries }))

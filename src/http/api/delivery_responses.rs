@@ -220,11 +220,3 @@ impl<'a> OutcomeLine<'a> {
         }
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::DeliveryBody as DeliveryAnswer;
-#[doc(hidden)]
-pub use self::EngagementBody as EngagementAnswer;
-#[doc(hidden)]
-pub use self::WaitsBody as WaitsAnswer;

@@ -8,7 +8,6 @@ use crate::interfaces::ReadError;
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::reply::State;
-use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::view::{DeliveryView, EngagementView};
 use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind, Reason};
 use crate::ledger::reads::past::PastView;
@@ -41,7 +40,7 @@ pub(crate) async fn fill_from_outcomes(
             let timeline = sorted_by_time(earlier.filter(is_shown).chain(timeline));
             Some(EngagementView { deliveries, timeline })
         }
-        None => rebuild(sorted_by_time(earlier.chain(past.timeline)), past.remembered_since),
+        None => rebuild(sorted_by_time(earlier.chain(past.timeline))),
     })
 }
 
@@ -59,16 +58,11 @@ fn sorted_by_time(outcomes: impl Iterator<Item = Outcome>) -> Vec<Outcome> {
 }
 
 /// Rebuilds an engagement that the ledger has dropped, from the outcomes of the last window in which it ended.
-fn rebuild(mut timeline: Vec<Outcome>, remembered_since: LedgerTime) -> Option<EngagementView> {
+fn rebuild(mut timeline: Vec<Outcome>) -> Option<EngagementView> {
     // Ignore everything before the last reset.
     let reset = timeline.iter().rposition(|outcome| outcome.reason == Some(Reason::Reset));
     timeline.drain(..reset.map_or(0, |index| index + 1));
     let last = timeline.iter().rfind(|outcome| final_state(outcome).is_some())?;
-    // A reset leaves no outcome if nothing was open. The ledger would still have a delivery that settled this recently,
-    // so it must have been reset.
-    if last.at > remembered_since {
-        return None;
-    }
     let window = last.window?;
     timeline.retain(|outcome| outcome.window == Some(window));
     let ends: Vec<(&Outcome, State)> = timeline.iter().filter_map(|outcome| Some((outcome, final_state(outcome)?))).collect();
@@ -115,6 +109,7 @@ fn final_state(outcome: &Outcome) -> Option<State> {
 mod tests {
     use super::*;
     use crate::ledger::model::ids::DeviceId;
+    use crate::ledger::model::time::LedgerTime;
 
     fn outcome(at: u64, what: OutcomeKind, window: &str) -> Outcome {
         let (user, id) = (UserId::parse("ann").unwrap(), EngagementId::parse("nps").unwrap());
@@ -152,7 +147,7 @@ mod tests {
             Outcome { step: 2, ..on("phone", outcome(4, OutcomeKind::Completed, "w2")) },
             because(Reason::Merged, outcome(5, OutcomeKind::Withdrawn, "w3")),
         ];
-        let view = rebuild(timeline, LedgerTime(9)).expect("the delivery has ended");
+        let view = rebuild(timeline).expect("the delivery has ended");
         let [delivery] = &view.deliveries[..] else { panic!("{view:?}") };
         assert_eq!((delivery.window.to_string().as_str(), delivery.state, delivery.scope), ("w2", State::Completed, Scope::User));
         assert_eq!((delivery.step, delivery.steps, delivery.settled_at, view.timeline.len()), (2, 2, Some(LedgerTime(4)), 2));
@@ -161,7 +156,7 @@ mod tests {
     #[test]
     fn rebuild_keeps_one_delivery_per_device() {
         let both = vec![on("d1", outcome(1, OutcomeKind::Completed, "w1")), on("d2", outcome(2, OutcomeKind::Dismissed, "w1"))];
-        let view = rebuild(both, LedgerTime(9)).expect("both have ended");
+        let view = rebuild(both).expect("both have ended");
         let ends: Vec<_> = view.deliveries.iter().map(|delivery| (delivery.scope, delivery.state)).collect();
         assert_eq!(ends, [(Scope::Device, State::Completed), (Scope::Device, State::Dismissed)]);
     }
@@ -169,9 +164,8 @@ mod tests {
     #[test]
     fn rebuild_ignores_outcomes_before_reset() {
         let mut timeline = vec![outcome(1, OutcomeKind::Completed, "w1"), because(Reason::Reset, outcome(2, OutcomeKind::Withdrawn, "w2"))];
-        assert_eq!(rebuild(timeline.clone(), LedgerTime(9)), None);
+        assert_eq!(rebuild(timeline.clone()), None);
         timeline.pop();
-        assert_eq!(rebuild(timeline.clone(), LedgerTime(0)), None, "the ledger would still have it unless it was reset");
-        assert!(rebuild(timeline, LedgerTime(1)).is_some());
+        assert!(rebuild(timeline).is_some());
     }
 }

@@ -38,7 +38,7 @@ pub struct ReceivedEvent {
 pub async fn list(nodes: web::Data<dyn ClusterEvents>, request: HttpRequest) -> HttpResponse {
     let (EventNames { last_at, since }, silent) = nodes.event_names().await;
     if !silent.is_empty() {
-        warnings::warn(&request, vec![format!("these nodes are unreachable or older, so their events are missing: {}", silent.join(", "))]);
+        warnings::warn(&request, vec![format!("these nodes are unreachable, so their events are missing: {}", silent.join(", "))]);
     }
     let events = last_at.into_iter().map(|(name, last_at)| ReceivedEvent { name, last_at }).collect();
     HttpResponse::Ok().json(EventList { events, since, warnings: Vec::new() })

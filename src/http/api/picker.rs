@@ -10,7 +10,8 @@ use super::targeting::query;
 use crate::http::problem::Problem;
 use crate::http::request::input;
 use crate::http::spec::openapi::{enums, schemas};
-use crate::http::state::{Api, CallError};
+use crate::http::state::Api;
+use crate::interfaces::ReadError;
 use crate::ledger::features::picker::PickerView;
 use crate::ledger::model::reply::State;
 use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
@@ -61,7 +62,7 @@ pub async fn start(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResp
 pub async fn get(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     match query(&api, &input::user(&request)?, TargetingQuery::Picker).await? {
         TargetingReply::Picker(picker) => respond(picker),
-        _ => Err(api.unavailable(CallError::TooNew)),
+        _ => Err(ReadError.into()),
     }
 }
 

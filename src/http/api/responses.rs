@@ -203,11 +203,3 @@ pub struct Buffered {
     pub deliveries: u64,
     pub bytes: u64,
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::DeviceBody as DeviceAnswer;
-#[doc(hidden)]
-pub use self::UserBody as UserAnswer;
-#[doc(hidden)]
-pub use self::WindowBody as WindowAnswer;

@@ -11,7 +11,8 @@ use crate::http::middleware::auth::Caller;
 use crate::http::problem::Problem;
 use crate::http::request::{body, input};
 use crate::http::spec::openapi::{enums, schemas};
-use crate::http::state::{Api, CallError};
+use crate::http::state::Api;
+use crate::interfaces::ReadError;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::reply::{AttributesReply, State, TestReply};
 use crate::ledger::reads::explain::{Cause, Explanation};
@@ -76,7 +77,7 @@ pub struct ExplainedCampaign {
 pub async fn attributes(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let user = input::user(&request)?;
     let TargetingReply::Attributes(attributes) = query(&api, &user, TargetingQuery::Attributes).await? else {
-        return Err(api.unavailable(CallError::TooNew));
+        return Err(ReadError.into());
     };
     Ok(HttpResponse::Ok().json(UserAttributes { user: user.to_string(), attributes: attributes.to_json() }))
 }
@@ -159,7 +160,7 @@ pub(crate) fn event_problem(api: &Api, error: EventError) -> Problem {
 )]
 pub async fn explain(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let TargetingReply::Explanations(explanations) = query(&api, &input::user(&request)?, TargetingQuery::Explain).await? else {
-        return Err(api.unavailable(CallError::TooNew));
+        return Err(ReadError.into());
     };
     let entry = |Explanation { id, name, cause, detail }| ExplainedCampaign { id: id.to_string(), name, reason: cause, detail };
     Ok(HttpResponse::Ok().json(ExplainedCampaigns { campaigns: explanations.into_iter().map(entry).collect() }))

@@ -12,7 +12,6 @@ use crate::http::problem::Problem;
 use crate::http::request::body;
 use crate::http::state::{Api, CallError};
 use crate::interfaces::ReadError;
-use crate::ledger::model::version::Version;
 use crate::ledger::responses::topics::Topic;
 use crate::ledger::storage::notes::NoteReply;
 use crate::protocol::api::topics::{self, KEYWORDS_MAX, TEXT_MAX_BYTES};
@@ -56,8 +55,6 @@ impl From<Topic> for TopicBody {
 }
 
 /// A topic in the note. It accepts unknown fields, so that a node can read the topics that a newer node saved.
-///
-/// Nodes of 0.7.0 reject unknown fields. A new field therefore needs a version gate while a cluster can include them.
 #[derive(Serialize, Deserialize)]
 struct StoredTopic {
     name: String,
@@ -91,11 +88,6 @@ enum KeywordRule {
 fn to_note(topics: &[Topic]) -> Option<Value> {
     let stored: Vec<StoredTopic> = topics.iter().cloned().map(StoredTopic::from).collect();
     (!stored.is_empty()).then(|| json!(stored))
-}
-
-/// Returns the lowest rule version that applies the topics correctly. Older nodes would match their keywords anywhere.
-pub(super) fn version_of(topics: &[Topic]) -> Version {
-    if topics.iter().any(|topic| topic.matches_words) { Version::RESULT_QUERIES } else { Version::RELEASED }
 }
 
 fn keywords_schema() -> ArrayBuilder {
@@ -134,7 +126,6 @@ pub(crate) async fn put(api: web::Data<Api>, request: HttpRequest, payload: web:
     // With JSON escapes, valid topics can exceed the limit of an ordinary body.
     let limits = body::BodyLimits { max_bytes: api.limits.bounds.batch_max_bytes, timeout: api.limits.bounds.body_timeout };
     let topics = topics::read(&body::read_json(&request, payload, limits).await?)?;
-    api.require_version(version_of(&topics)).await?;
     for _ in 0..ATTEMPTS_MAX {
         let (seen, stored) = load(&api).await?;
         if expected.as_ref().is_some_and(|revisions| !revisions.contains(&seen)) {

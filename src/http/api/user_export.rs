@@ -38,7 +38,7 @@ use crate::http::middleware::limits::Permit;
 use crate::http::problem::Problem;
 use crate::http::request::input;
 use crate::http::spec::openapi::{enums, schemas};
-use crate::http::state::{Api, CallError};
+use crate::http::state::Api;
 
 /// Everything held about one user.
 // The last three lists are always empty here. They describe the fields that `document` appends.
@@ -186,11 +186,8 @@ pub async fn get(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: 
     let permit = api.limits.feeds.enter()?;
     let user = input::user(&request)?;
     let (state, sources) = export::scan(find(&api, &campaigns, &user)).await?;
-    let extras = match api.read.targeting(api.read.shard_of(&user), &TargetingQuery::Extras(user.clone())).await? {
-        TargetingReply::Extras(extras) => extras,
-        TargetingReply::Unsupported => UserExtras::default(),
-        _ => return Err(ReadError.into()),
-    };
+    let reply = api.read.targeting(api.read.shard_of(&user), &TargetingQuery::Extras(user.clone())).await?;
+    let TargetingReply::Extras(extras) = reply else { return Err(ReadError.into()) };
     let unanswered = sources.records(|response| response.record.data.is_none());
     let lists = vec![array("responses", sources.responses()), array("unanswered", unanswered), array("outcomes", sources.outcomes())];
     Ok(document(json::line(&UserExport::new(&api, &user, state, extras)), lists, permit))
@@ -216,7 +213,7 @@ pub async fn responses(api: web::Data<Api>, campaigns: web::Data<Campaigns>, req
 
 /// Reads the user's state, and checks that there is something to export.
 async fn find(api: &Api, campaigns: &Campaigns, user: &UserId) -> Result<(UserState, Sources), Problem> {
-    let first = api.read.export(user, 0).await?.ok_or_else(|| api.unavailable(CallError::TooNew))?;
+    let first = api.read.export(user, 0).await?;
     let is_known = first.state.is_some() || !first.outcomes.is_empty();
     let state = first.state.unwrap_or_default();
     let sources = Sources {
@@ -355,8 +352,6 @@ fn responses_of(read: Arc<dyn Read>, user: UserId) -> Parts<Response> {
         async move {
             match read.responses(read.shard_of(&user), &ResponseQuery::User { user, after }).await? {
                 ResponseReply::Page { responses, next } => Ok((responses, next.map(Some))),
-                // Until the shard has a store, its outcomes contain the answers.
-                ResponseReply::NoStore => Ok((Vec::new(), None)),
                 _ => Err(ReadError),
             }
         }
@@ -367,7 +362,7 @@ fn outcomes_of(read: Arc<dyn Read>, user: UserId) -> Parts<String> {
     paged(0, move |after: u64| {
         let (read, user) = (Arc::clone(&read), user.clone());
         async move {
-            let page = read.export(&user, after).await?.ok_or(ReadError)?;
+            let page = read.export(&user, after).await?;
             let shard = read.shard_of(&user);
             let encode = |(sequence, outcome): &(u64, Outcome)| {
                 let mut positions = vec![0; usize::from(read.shard_count())];

@@ -114,8 +114,6 @@ impl PendingResponse {
 fn to_request_reply(result: Result<Applied, CallError>) -> Result<RequestReply, Rejection> {
     match result {
         Ok(Applied { reply: Reply::Request(reply), .. }) => Ok(reply),
-        // No campaign can be requested until the upgrade is complete.
-        Err(CallError::TooNew) => Ok(RequestReply::Unavailable),
         Err(CallError::Overloaded) => Err(Rejection::new(Code::RateLimited, "too many requests are queued for this user")),
         Ok(_) | Err(_) => Err(unreachable_shard()),
     }

@@ -15,7 +15,7 @@ use tracing::{info, warn};
 use super::auth::Caller;
 use super::exchange::Exchange;
 use super::{request_id, warnings};
-use crate::http::state::{Api, CallError};
+use crate::http::state::Api;
 use crate::ledger::Command;
 use crate::ledger::audit::AuditEntry;
 use crate::ledger::model::ids::ShardId;
@@ -99,14 +99,12 @@ async fn record(api: &Api, request: &HttpRequest, pattern: &str, rule: AuditRule
     // A separate task finishes the commit even if the caller disconnects.
     let commit = tokio::spawn(async move {
         let result = users.call_shard(AUDIT_SHARD, Command::Audit(Box::new(entry))).await.map(drop);
-        match &result {
-            Ok(()) => {}
-            Err(CallError::TooNew) => info!(action, request_id, "audit entry not stored because the upgrade is not finished"),
-            Err(error) => warn!(action, request_id, %error, "cannot commit an audit entry"),
+        if let Err(error) = &result {
+            warn!(action, request_id, %error, "cannot commit an audit entry");
         }
         result
     });
-    if !matches!(commit.await, Ok(Ok(()) | Err(CallError::TooNew))) {
+    if !matches!(commit.await, Ok(Ok(()))) {
         warnings::warn_in_header(request, "the request succeeded but may be missing from the audit log".to_owned());
     }
 }

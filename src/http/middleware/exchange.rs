@@ -106,7 +106,3 @@ impl MessageBody for Unsent {
         Poll::Ready(None)
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::ExchangeSettings as Manners;

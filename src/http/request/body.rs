@@ -102,7 +102,3 @@ fn check_type(request: &HttpRequest) -> Result<(), Problem> {
     }
     reject("unsupported content type; hint: send `Content-Type: application/json`".to_owned())
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::BodyLimits as Bound;

@@ -17,8 +17,7 @@ use crate::config::{Config, Secret, is_secure_url};
 use crate::http::middleware::auth::{ApiKeys, Caller, bearer};
 use crate::http::problem::Problem;
 use crate::http::request::input::{self, Query};
-use crate::http::state::{Api, CallError};
-use crate::interfaces::peers::Peers;
+use crate::http::state::Api;
 use crate::protocol::code::Code;
 use crate::util::clock;
 
@@ -29,15 +28,14 @@ pub(crate) struct KeySessions {
     /// Differs between clusters, because browsers send a host's cookies to all its ports.
     cookie: String,
     signer: ArcSwap<Signer>,
-    peers: Arc<dyn Peers>,
 }
 
 impl KeySessions {
     /// Returns `None` if the node has no cluster secret.
-    pub(crate) fn new(config: &Config, cluster_id: &str, peers: Arc<dyn Peers>) -> Option<KeySessions> {
+    pub(crate) fn new(config: &Config, cluster_id: &str) -> Option<KeySessions> {
         let secrets = super::cluster_secrets(config);
         let cookie = format!("engage_key_{}", HEXLOWER.encode(&Sha256::digest(cluster_id)[..8]));
-        (!secrets.is_empty()).then(|| KeySessions { signer: ArcSwap::from_pointee(signer(&secrets)), cookie, peers })
+        (!secrets.is_empty()).then(|| KeySessions { signer: ArcSwap::from_pointee(signer(&secrets)), cookie })
     }
 
     /// Installs reloaded secrets. Sessions that depend on a removed secret end.
@@ -64,7 +62,7 @@ fn signer(cluster_secrets: &[Secret]) -> Signer {
 /// Exchange an API key for a console session
 ///
 /// Send the key, or the secret of the node's login link, as a bearer token. `GET /sso` and `DELETE /sso` apply to this
-/// session too. During an upgrade, the response is 503, because an older node would reject the session.
+/// session too.
 #[utoipa::path(
     post, path = "/session", tag = "sso", operation_id = "createSession",
     params(("console_url" = String, Query, description = "The URL at which the browser reaches the node. It must use HTTPS or loopback.")),
@@ -86,8 +84,7 @@ pub async fn create(api: web::Data<Api>, request: HttpRequest) -> Result<HttpRes
     let query = Query::read(&request, &["console_url"])?;
     let url = query.text("console_url").and_then(|text| Url::parse(text).ok()).filter(is_secure_url);
     let url = url.ok_or_else(|| input::bad("console_url", "must use HTTPS, or HTTP on loopback"))?;
-    let sessions = api.key_sessions.as_ref().filter(|sessions| sessions.peers.version().accepts_key_sessions());
-    let sessions = sessions.ok_or_else(|| api.unavailable(CallError::TooNew))?;
+    let sessions = api.key_sessions.as_ref().ok_or_else(|| Problem::new(Code::Internal, "the node has no cluster secret"))?;
     let signer = sessions.signer.load();
     let cookie = signer.write(&sessions.cookie, &signer.fingerprints(&digest).next(), SESSION_LENGTH, &url);
     Ok(HttpResponse::NoContent().insert_header((SET_COOKIE, cookie)).finish())

@@ -99,7 +99,7 @@ impl Person {
     pub(super) fn new(account: &Account, roles: &OidcRoles) -> Person {
         let is_own =
             |entry: &&String| OidcRoles::group_of(entry).is_some_and(|listed| account.groups.iter().flatten().any(|own| own == listed));
-        // An entry keeps its prefix, so that an older node never takes it for an address.
+        // An entry keeps its prefix, so that it is never taken for an address.
         let groups = roles.highest_first().into_iter().filter_map(|(_, entries)| entries.iter().find(is_own)).cloned().collect();
         Person {
             name: account.name(),

@@ -15,15 +15,12 @@ use crate::http::problem::Problem;
 use crate::http::request::body;
 use crate::http::state::{Api, CallError};
 use crate::interfaces::{Read, ReadError};
-use crate::ledger::Command;
-use crate::ledger::model::ids::ShardId;
 use crate::ledger::storage::notes::NoteReply;
 use crate::protocol::api::fields::{BodyError, Fields};
 use crate::protocol::code::Code;
 use crate::services::notes;
 use crate::util::clock;
 
-const SHARD: ShardId = ShardId(0);
 const NOTE: &str = "sso/sign-outs";
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The longest session that can be configured.
@@ -95,8 +92,6 @@ pub async fn sign_out(api: web::Data<Api>, request: HttpRequest, payload: web::P
     if !(1..=NAME_MAX_BYTES).contains(&name.len()) || name.contains(char::is_control) {
         return Err(BodyError::bad("name", "must be an email address, or a name from the audit log").into());
     }
-    // An older node would ignore the list. This command changes nothing, but fails until all nodes are upgraded.
-    api.users.call_shard(SHARD, Command::CopyTeamSettings(Arc::default())).await.map_err(|error| api.unavailable(error))?;
     record(&api, &name).await?;
     audit::set_target(&request, &name);
     if api.keys.has_name(&name) {

@@ -1,7 +1,6 @@
 //! Tests of campaign consistency across shards.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use actix_web::http::Method;
@@ -61,11 +60,10 @@ async fn shards_without_responses_are_not_scanned() {
     let payload = json!({"kind": "survey", "questions": [{"id": "nps", "type": "rating", "title": "Recommend us?"}]});
     let spec = json!({"engagement": {"payload": payload}, "audience": "everyone"});
     assert_eq!(send(&node, admin(Method::PUT, "/v1/campaigns/nps").set_json(spec)).await.status, 201);
-    node.read.reports_empty_store.store(true, Ordering::Relaxed);
     for route in ["summary", "responses", "responses?limit=10", "answers"] {
         assert_eq!(send(&node, admin(Method::GET, &format!("/v1/campaigns/nps/{route}"))).await.status, 200, "{route}");
     }
-    assert_eq!(node.read.outcome_reads(), 0, "a failed scan for answers continues in the feed");
+    assert_eq!(node.read.outcome_reads(), 0, "the feed is not read for a survey's answers");
 }
 
 #[actix_web::test]
@@ -93,12 +91,6 @@ async fn invalid_patch_names_the_field() {
         let problem = send(&node, admin(Method::PATCH, "/v1/campaigns/nps").set_json(body)).await.problem(400, "bad_request");
         assert_eq!(problem["field"], field);
     }
-}
-
-#[actix_web::test]
-async fn user_export_needs_a_finished_upgrade() {
-    let problem = send(&node(), admin(Method::GET, "/v1/users/ann/export")).await.problem(503, "unavailable");
-    assert!(problem["detail"].as_str().unwrap().contains("finish the upgrade"), "{problem}");
 }
 
 #[actix_web::test]

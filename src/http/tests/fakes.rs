@@ -242,15 +242,15 @@ impl Source for Presets {
             }
             Query::OutcomesBeforeOldest(shard) => Answer::OutcomesBeforeOldest(facts.logs[usize::from(shard.0)].dropped),
             Query::FeedState(shard) => Answer::FeedState(self.users.feed_state(*shard, &facts.logs[usize::from(shard.0)])),
-            Query::Campaigns(shard, which) => {
+            Query::Campaigns(shard, _) | Query::Targeting(shard, _) => {
                 let mut shards = self.users.shards.lock().unwrap();
-                let found = shards.get(shard).map(|ledger| ledger.campaigns(which)).unwrap_or_default();
+                let answer = answer_from(shards.entry(*shard).or_default(), query)?;
                 if let Some(command) = facts.after_next_read.take() {
                     for shard in 0..SHARD_COUNT {
                         shards.entry(ShardId(shard)).or_default().apply(command.clone(), LedgerTime(1));
                     }
                 }
-                Answer::Campaigns(found)
+                answer
             }
             Query::UsersWith { shard, part, limit } => {
                 let found = facts.users.keys().filter(|user| shard_of(user, SHARD_COUNT) == *shard && search::rank(user, part).is_some());

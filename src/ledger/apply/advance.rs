@@ -52,9 +52,7 @@ impl Ledger {
         let mut examined = 0;
         for stored in self.users.iter_after(sweep.after.as_ref()) {
             examined += 1;
-            if let KnownUser::Hot(_, user) = &stored
-                && self.settings.version.sweep_checks_listings()
-            {
+            if let KnownUser::Hot(_, user) = &stored {
                 // Each listing costs a campaign lookup.
                 examined += user.listings_count();
             }
@@ -85,7 +83,7 @@ impl Ledger {
     /// Returns the next connected users not visited since the last campaign change. The result depends only on state
     /// that snapshots contain, so every replica gets the same list.
     fn next_connected(&self) -> Vec<UserId> {
-        let changes = if self.settings.version.sweep_visits_connected_first() { self.campaigns.changes() } else { 0 };
+        let changes = self.campaigns.changes();
         let behind = self.connected.iter().take_while(|(visited_change, _)| *visited_change < changes);
         behind.take(self.swept_users_max()).map(|(_, id)| id.clone()).collect()
     }

@@ -201,14 +201,13 @@ impl Ledger {
         let is_merging = self.merging.contains(id);
         // A withdrawal must also end a copy that a merge has yet to transfer. The wait is limited, so that an
         // unresponsive source shard cannot keep a delivery on screen for long.
-        let may_wait = is_merging && self.settings.version.withdraw_waits_for_merge();
-        if may_wait && self.waits_for_merge(id) {
+        if is_merging && self.waits_for_merge(id) {
             return Reply::NotYet;
         }
         match self.with_user(id, effects, |user, context| user.withdraw(context, engagement)).flatten() {
             None if is_merging => Reply::NotYet,
             // An incoming open copy would replace this one.
-            Some(end) if may_wait && matches!(end.state, State::Expired | State::Dropped) => Reply::NotYet,
+            Some(end) if is_merging && matches!(end.state, State::Expired | State::Dropped) => Reply::NotYet,
             end => Reply::Withdraw(end),
         }
     }

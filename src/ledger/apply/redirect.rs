@@ -17,7 +17,7 @@ impl Ledger {
         // Sign-outs stay with the old ID, so it must reject its own tokens. A hello whose token has no issue time
         // counts as issued before any sign-out.
         if let Some(token) = command.sender_token()
-            && (token.issued_at > 0 || token.is_from_hello && self.settings.version.merged_id_rejects_undated_token())
+            && (token.issued_at > 0 || token.is_from_hello)
             && user.is_signed_out(token.issued_at)
         {
             return Ok(command);

@@ -258,7 +258,7 @@ impl Campaign {
         self.spec().version().max(match self.ended {
             _ if self.winner.is_some() => Version::WINNERS,
             _ if self.is_filled => Version::FILLED_QUOTAS,
-            None | Some(CampaignEnd::Deleted(_) | CampaignEnd::Reached(_)) => Version::RELEASED,
+            None | Some(CampaignEnd::Deleted(_) | CampaignEnd::Reached(_)) => Version::FIRST,
             Some(CampaignEnd::Stopped(_)) => Version::RESPONSE_STORE,
             Some(CampaignEnd::Archived { .. }) => Version::ARCHIVES,
         })
@@ -358,7 +358,7 @@ pub enum CampaignReply {
     TooLarge,
     /// The campaign is not in the state that the edit requires.
     PreconditionFailed,
-    /// The campaign has reached a limit on its layouts, under rule version 8.
+    /// Replay only: the campaign has reached a limit on its layouts, under rule version 8.
     TooManyLayouts,
     /// The campaign cannot be archived, because the audience of an unfinished campaign names it.
     InUse,
@@ -470,9 +470,7 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, moment: Mo
             }
         }
         // Allow resuming a campaign that reached its count while paused, so that open deliveries can finish.
-        Change::Pause(false) if before.is_paused && before.has_reached_quota() && moment.version.resumes_stopped_campaign() => {
-            Campaign { is_paused: false, ..next }
-        }
+        Change::Pause(false) if before.is_paused && before.has_reached_quota() => Campaign { is_paused: false, ..next },
         Change::Pause(_) if before.state(at) == CampaignState::Ended => return CampaignReply::Ended,
         Change::Pause(is_paused) if is_paused == before.is_paused => return CampaignReply::Same(Arc::clone(before)),
         Change::Pause(is_paused) => Campaign { is_paused, ..next },
@@ -508,20 +506,3 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, moment: Mo
     };
     CampaignReply::Changed(Arc::new(next))
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::CampaignSpec as Wanted;
-#[doc(hidden)]
-impl Campaign {
-    #[must_use]
-    pub fn is_taken_back(&self) -> bool {
-        self.is_deleted()
-    }
-}
-#[doc(hidden)]
-pub use super::{
-    features::follow_up,
-    reads::{assignment_list, catalog, explain, link, sample},
-    targeting::tags,
-};

@@ -98,7 +98,7 @@ impl CampaignOptions {
         } else if name.is_some() || *is_draft || rollout.is_some() || trigger.is_some() || !record.is_empty() {
             Version::TARGETING
         } else {
-            Version::EXTENDED_COMMANDS
+            Version::SIXTH
         }
     }
 }
@@ -109,7 +109,7 @@ impl CampaignSpec {
     #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     pub fn version(&self) -> Version {
         let audience = match self.audience {
-            Audience::Everyone | Audience::Listed | Audience::Tags(_) => Version::EXTENDED_COMMANDS,
+            Audience::Everyone | Audience::Listed | Audience::Tags(_) => Version::SIXTH,
             Audience::Match(_) => Version::TARGETING,
         };
         let version = self.engagement.version().max(self.options.version()).max(audience);

@@ -178,7 +178,7 @@ impl Campaigns {
     pub fn change(&mut self, id: &EngagementId, change: Change, moment: Moment) -> CampaignReply {
         let at = moment.at;
         let before = self.by_id.get(id).map(|stored| &stored.snapshot.campaign);
-        let has_ended = before.is_some_and(|before| before.state(at) == CampaignState::Ended) && moment.version.limits_reopened_campaigns();
+        let has_ended = before.is_some_and(|before| before.state(at) == CampaignState::Ended);
         let reply = changed(before, change, moment, self.meta.last_campaign_number + 1);
         let begins = match &reply {
             CampaignReply::Created(_) => true,
@@ -722,10 +722,6 @@ impl CatalogScope {
         self == CatalogScope::All || (self == CatalogScope::Archived) == campaign.archived_at().is_some()
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::CampaignFilter as Which;
 
 #[cfg(test)]
 mod tests {

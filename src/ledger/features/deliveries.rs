@@ -43,9 +43,7 @@ pub(crate) fn apply_campaign_changes(user: &mut User, context: &mut Context<'_>)
                 let unseen_after = delivery.content.unseen_after();
                 (delivery.closes_at, delivery.expires_at) = ends(&due, delivery.published_at, context.settings.window_length);
                 delivery.replace_content(due.content, context.settings.version);
-                if context.settings.version.campaign_edit_moves_unseen() {
-                    delivery.reschedule_unseen(unseen_after, context.at);
-                }
+                delivery.reschedule_unseen(unseen_after, context.at);
                 if has_new_content {
                     user.send_update(context, &mut delivery);
                 }
@@ -73,15 +71,14 @@ fn has_pending_listing(user: &User, campaigns: &Campaigns, at: LedgerTime, versi
     let mut listed = user.profile.iter().flat_map(|profile| &profile.listed);
     listed.any(|Listing { id, campaign_number, .. }| {
         let runs = || campaigns.is_running_with_list(id, at) && !has_received(user, campaigns, at, version, id);
-        !version.sweep_checks_listings() || !campaigns.is_current(id, *campaign_number) || runs()
+        !campaigns.is_current(id, *campaign_number) || runs()
     })
 }
 
 /// Marks a connected user as visited even if a delivery has to wait, so that the sweep moves on to other users.
 pub(crate) fn mark_visited(user: &mut User, context: &Context<'_>) {
     let changes = context.campaigns.changes();
-    if context.settings.version.sweep_visits_connected_first() && !user.devices.is_empty() && !user.evaluated_change.is_complete_at(changes)
-    {
+    if !user.devices.is_empty() && !user.evaluated_change.is_complete_at(changes) {
         user.evaluated_change = EvaluatedChange::incomplete(changes);
     }
 }
@@ -155,10 +152,10 @@ pub(crate) fn may_receive(user: &User, campaigns: &Campaigns, at: LedgerTime, ve
 /// Removes the record of a delivery that ended before the user's turn. Returns its state and whether it had been
 /// offered, or `None` if there is no such record.
 fn remove_premature_record(user: &mut User, context: &mut Context<'_>, due: &Due) -> Option<(State, bool)> {
-    let (id, version) = (due.content.id(), context.settings.version);
+    let id = due.content.id();
     let is_early = |record: &Settled| {
         record.campaign_delivery.is_some_and(|past| due.content.campaign() == Some(past.campaign_number))
-            && context.campaigns.expired_prematurely(&id, record, version)
+            && context.campaigns.expired_prematurely(&id, record)
     };
     let early = user.settled.of(&id).find(is_early)?;
     user.remove_record(context, &early);

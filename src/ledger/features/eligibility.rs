@@ -89,7 +89,7 @@ fn is_targeted(subject: &Subject<'_>, context: &Context<'_>, delivery: &Delivery
     if context.campaigns.is_surplus(delivery, context.settings.version) || delivery.was_snoozed && !delivery.is_exempt() && is_manual() {
         return false;
     }
-    let ignores_edits = !context.settings.version.campaign_edit_affects_unseen() || !delivery.depends_on_eligibility();
+    let ignores_edits = !delivery.depends_on_eligibility();
     ignores_edits || mutant!(CampaignEditIgnored) || context.campaigns.targets_user(&delivery.content, subject)
 }
 

@@ -99,11 +99,6 @@ impl Participation {
         self.result = both.max_by_key(|result| (result.has_user_input(), result.at, result.had_answers()));
     }
 
-    /// Returns whether the entry has a move or an answer source, which need rule version 11.
-    pub fn names_responses(&self) -> bool {
-        !self.moves.is_empty() || self.result.as_ref().is_some_and(|result| result.source.is_some())
-    }
-
     pub fn has_deleted_answers(&self) -> bool {
         self.result.as_ref().is_some_and(|result| result.is_deleted)
     }

@@ -76,7 +76,7 @@ fn mark(user: &mut User, context: &mut Context<'_>, campaign: &Campaign, import:
     store(user, context, campaign.number, Some(import));
     withdraw_blocked(user, context, campaign, |_| true);
     let is_backdated = stored.is_some_and(|stored| import.at < stored.at);
-    if is_backdated && context.settings.version.reports_backdated_imports() { ImportReply::Backdated } else { ImportReply::Changed }
+    if is_backdated { ImportReply::Backdated } else { ImportReply::Changed }
 }
 
 fn undo(user: &mut User, context: &mut Context<'_>, campaign: &Campaign) -> ImportReply {

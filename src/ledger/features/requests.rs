@@ -91,14 +91,14 @@ pub(crate) fn request(user: &mut User, context: &mut Context<'_>, device: &Devic
     // A user in the control group has no delivery.
     let Some(index) = user.buffer.position(is_open) else { return RequestReply::Unavailable };
     if user.buffer.get(index).state == State::Queued && context.campaigns.is_blocked_for(id, &eligibility::subject_of(user, context)) {
-        return reply_without_capacity(user, context);
+        return reply_without_capacity(user);
     }
     move_to_requester(user, context, index, &device);
     RequestReply::Offered
 }
 
-fn reply_without_capacity(user: &User, context: &Context<'_>) -> RequestReply {
-    if user.is_visitor() && context.settings.version.reports_visitor_limits() { RequestReply::Busy } else { RequestReply::Unavailable }
+fn reply_without_capacity(user: &User) -> RequestReply {
+    if user.is_visitor() { RequestReply::Busy } else { RequestReply::Unavailable }
 }
 
 fn may_request(user: &User, context: &Context<'_>, device: &Device, campaign: &Campaign) -> bool {
@@ -155,7 +155,7 @@ fn begin_requested(user: &mut User, context: &mut Context<'_>, campaign: &Campai
         return Err(RequestReply::Unavailable);
     }
     if context.campaigns.is_blocked_for(id, &eligibility::subject_of(user, context)) || user.reserve_campaign_delivery(context).is_err() {
-        return Err(reply_without_capacity(user, context));
+        return Err(reply_without_capacity(user));
     }
     deliveries::create_campaign_delivery(user, context, id);
     event_values::assign_to_request(user, context, id);

@@ -39,9 +39,6 @@ pub(crate) fn schedule_campaign_timers(user: &mut User, context: &Context<'_>) {
 /// Returns extended copies of the expiring records that must be kept because their campaign's window was
 /// lengthened.
 pub(crate) fn extended_records(settled: &SettledRecords, context: &Context<'_>) -> Vec<Settled> {
-    if !context.settings.version.campaign_window_extends_records() {
-        return Vec::new();
-    }
     let counts_until = |record: &Settled| context.campaigns.counts_until(record, context.settings.version);
     let counts = |record: &Settled| {
         record.is_of_campaign
@@ -85,10 +82,10 @@ impl Campaigns {
 
     /// Returns whether a delivery expired unseen before the user's turn: before the campaign's current start time,
     /// at an end time that has since been postponed, or after a trigger. One that an import withdrew counts too.
-    pub fn expired_prematurely(&self, id: &EngagementId, record: &Settled, version: Version) -> bool {
+    pub fn expired_prematurely(&self, id: &EngagementId, record: &Settled) -> bool {
         let starts_at = self.by_id.get(id).and_then(|stored| stored.snapshot.campaign.spec().starts_at);
         let is_early = starts_at.is_some_and(|starts_at| record.times.settled_at < starts_at);
-        let was_premature = match record.campaign_delivery.filter(|_| version.tracks_campaign_deliveries()) {
+        let was_premature = match record.campaign_delivery {
             Some(past) => !past.was_seen && (is_early || past.is_cut_off),
             // Without a `campaign_delivery`, the record does not store whether the delivery was seen.
             None => is_early,
@@ -101,7 +98,7 @@ impl Settled {
     /// Returns whether the record keeps the campaign with its ID from being delivered again.
     pub(super) fn blocks_campaign(&self, campaigns: &Campaigns, at: LedgerTime, version: Version) -> bool {
         // A delivery that expired unseen before a postponed start does not count.
-        let is_void = || version.postponed_campaign_redelivers() && campaigns.expired_prematurely(&self.id, self, version);
+        let is_void = || campaigns.expired_prematurely(&self.id, self);
         // A campaign delivery has its own window, so no carry applies.
         let until = |past: CampaignDelivery| if past.was_seen { campaigns.counts_until(self, version) } else { self.times.closes_at };
         let is_over = || self.campaign_delivery.is_some_and(|past| until(past) <= at);

@@ -51,7 +51,7 @@ fn compare_record(user: &mut User, context: &mut Context<'_>, record: &mut Settl
     if !is_blocking(context, record) {
         return SourceCopy::Keep;
     }
-    spread::count_for_spread(user, context, record);
+    spread::count_for_spread(user, record);
     let open = open_copy(&user.buffer, &record.id, record.scope, device_of(record));
     if let Some(index) = open.filter(|index| !continues_beside(context, user.buffer.get(*index), record)) {
         return record_meets_delivery(user, context, record, index);
@@ -61,7 +61,7 @@ fn compare_record(user: &mut User, context: &mut Context<'_>, record: &mut Settl
 }
 
 fn record_meets_delivery(user: &mut User, context: &mut Context<'_>, record: &mut Settled, index: usize) -> SourceCopy {
-    if !ends_other_copy(context, record) {
+    if !ends_other_copy(record) {
         user.add_record_alias(context, record, user.buffer.get(index).window);
         return SourceCopy::Discard;
     }
@@ -70,7 +70,7 @@ fn record_meets_delivery(user: &mut User, context: &mut Context<'_>, record: &mu
         return SourceCopy::Keep;
     }
     let own = user.buffer.remove(index);
-    extend_record(context, record, own.closes_at);
+    extend_record(record, own.closes_at);
     let was_answered = record.has_response(context);
     record.inherit_data(&own.to_settled(&discarded_by_merge(), context));
     let is_answered = if context.settings.version.merge_separates_records() { was_answered } else { record.has_answers() };
@@ -83,15 +83,15 @@ fn record_meets_delivery(user: &mut User, context: &mut Context<'_>, record: &mu
 fn record_meets_record(user: &mut User, context: &mut Context<'_>, record: &mut Settled, mut own: Settled) -> SourceCopy {
     if outranks(context, &own, record) {
         user.remove_record(context, &own);
-        extend_record(context, &mut own, record.times.closes_at);
+        extend_record(&mut own, record.times.closes_at);
         user.store_record(&own, context);
     } else if record.state.is_done() && (!own.state.is_done() || outranks(context, record, &own) || lasts_longer(context, record, &own)) {
         user.remove_record(context, &own);
-        extend_record(context, record, own.times.closes_at);
+        extend_record(record, own.times.closes_at);
         record.inherit_data(&own);
         user.add_record_alias(context, &own, record.window);
         return SourceCopy::Keep;
-    } else if record.scope == Scope::Device && context.settings.version.merge_keeps_device_records() {
+    } else if record.scope == Scope::Device {
         // The source's spread may be the one that continues, and must not reach this device again.
         keep_record(user, context, record.clone());
     }
@@ -134,9 +134,7 @@ fn compare_delivery(user: &mut User, context: &mut Context<'_>, delivery: &mut D
 
 fn delivery_meets_spread(user: &mut User, context: &mut Context<'_>, delivery: &Delivery, index: usize) -> SourceCopy {
     user.add_key_alias(context, &delivery.id(), delivery.window, user.spreads[index].window);
-    if context.settings.version.merge_keeps_progress() {
-        spread::receive_progress(user, context, index, delivery);
-    }
+    spread::receive_progress(user, context, index, delivery);
     user.end_without_record(context, delivery, &discarded_by_merge());
     SourceCopy::Discard
 }
@@ -146,9 +144,7 @@ fn delivery_meets_delivery(user: &mut User, context: &mut Context<'_>, delivery:
     let own = user.buffer.get_mut(index);
     if own.progress(version.counts_person_once()) >= delivery.progress(version.counts_person_once()) {
         own.inherit_request(delivery);
-        if version.merge_keeps_progress() {
-            own.inherit_wait(delivery);
-        }
+        own.inherit_wait(delivery);
         if delivery.is_target_missing {
             own.report_missing(context, delivery.step + 1);
         }
@@ -157,7 +153,7 @@ fn delivery_meets_delivery(user: &mut User, context: &mut Context<'_>, delivery:
         return SourceCopy::Discard;
     }
     let own = user.buffer.remove(index);
-    if version.merge_keeps_progress() && own.holders().is_empty() {
+    if own.holders().is_empty() {
         delivery.inherit_wait(&own);
     }
     delivery.inherit_request(&own);
@@ -171,7 +167,7 @@ fn delivery_meets_record(user: &mut User, context: &mut Context<'_>, delivery: &
         requests::supersede(user, context, own);
         return SourceCopy::CompareAgain;
     }
-    if ends_other_copy(context, own) {
+    if ends_other_copy(own) {
         spread::extend_stored_record(user, context, own, delivery.closes_at);
         user.add_key_alias(context, &own.id, delivery.window, own.window);
         discard(user, context, delivery, own.has_response(context));
@@ -180,11 +176,7 @@ fn delivery_meets_record(user: &mut User, context: &mut Context<'_>, delivery: &
     user.remove_record(context, own);
     user.add_record_alias(context, own, delivery.window);
     // Earlier merges may have left the device with more than one record.
-    if delivery.device().is_some() && context.settings.version.merge_keeps_device_records() {
-        SourceCopy::CompareAgain
-    } else {
-        SourceCopy::Keep
-    }
+    if delivery.device().is_some() { SourceCopy::CompareAgain } else { SourceCopy::Keep }
 }
 
 fn open_copy(buffer: &ReplayBuffer, id: &EngagementId, scope: Scope, device: Option<&DeviceId>) -> Option<usize> {
@@ -249,7 +241,7 @@ pub(super) fn restrict_to_requests(user: &mut User, context: &Context<'_>) {
 
 /// Returns whether a delivery that the user asked for stays open, while the record stays in force.
 fn continues_beside(context: &Context<'_>, delivery: &Delivery, record: &Settled) -> bool {
-    let yields = record.yields_to_request(context.campaigns) || delivery.is_on_demand() && !ends_other_copy(context, record);
+    let yields = record.yields_to_request(context.campaigns) || delivery.is_on_demand() && !ends_other_copy(record);
     context.settings.version.requests_lapse() && delivery.is_exempt() && yields
 }
 
@@ -265,15 +257,13 @@ fn lasts_longer(context: &Context<'_>, record: &Settled, other: &Settled) -> boo
     let repeats = |own: &Settled| own.campaign_delivery.is_some() && !own.times.is_forever() && version.repeats_from_answer(own.state);
     match repeats(record) && repeats(other) {
         true => record.times.settled_at > other.times.settled_at,
-        false => version.merge_extends_records() && record.times.closes_at > other.times.closes_at,
+        false => record.times.closes_at > other.times.closes_at,
     }
 }
 
 /// Extends a record to block for as long as the copy that it replaces would have.
-fn extend_record(context: &Context<'_>, record: &mut Settled, closes_at: LedgerTime) {
-    if context.settings.version.merge_extends_records() {
-        record.times.closes_at = record.times.closes_at.max(closes_at);
-    }
+fn extend_record(record: &mut Settled, closes_at: LedgerTime) {
+    record.times.closes_at = record.times.closes_at.max(closes_at);
 }
 
 /// Returns the device of a device-scoped record.

@@ -26,7 +26,7 @@ use super::features::{deliveries, imports, lapse, triggers};
 use super::model::effect::CloseReason;
 use super::model::reply::MergeReply;
 use super::model::time::NEVER;
-use super::model::{Action, Key, LedgerTime, Millis, State, UserId, Version, WindowId, impl_extensible};
+use super::model::{Action, Key, LedgerTime, Millis, State, UserId, WindowId, impl_extensible};
 use super::outcomes::outcome::Reason;
 use super::responses::{Response, ResponseKey};
 use super::user::aliases::KeyAlias;
@@ -103,45 +103,6 @@ impl Part {
             MergeItem::Delivery(delivery) if delivery.has_answers() => Some(delivery),
             _ => None,
         })
-    }
-
-    /// Returns the lowest rule version that can decode this part.
-    #[must_use]
-    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
-    pub fn version(&self) -> Version {
-        let version_of = |item: &MergeItem| match item {
-            MergeItem::Participation { participation, .. } if participation.import.is_some() => Version::IMPORTS,
-            MergeItem::Settled(record) if record.is_withdrawn_by_import() => Version::IMPORTS,
-            MergeItem::Participation { participation, .. } if participation.names_responses() => Version::EXACT_DELETIONS,
-            MergeItem::Unfinished { .. } => Version::ONCE_PER_PERSON,
-            MergeItem::Settled(record) if record.is_deleted() => Version::DELETIONS,
-            MergeItem::Participation { participation, .. } if participation.has_deleted_answers() => Version::DELETIONS,
-            MergeItem::Delivery(delivery) if !delivery.fits_21_fields() => Version::ONCE_PER_PERSON,
-            MergeItem::Delivery(delivery) if delivery.is_requested => Version::REQUESTS,
-            MergeItem::Delivery(Delivery { content, .. }) | MergeItem::Spread(Spread { content, .. }) if content.has_show_on() => {
-                Version::DEVICE_CONDITIONS
-            }
-            MergeItem::Delivery(delivery) if !delivery.fits_16_fields() => Version::OFFLINE_ANSWERS,
-            MergeItem::Settled(record) if record.data.is_some() => Version::OFFLINE_ANSWERS,
-            MergeItem::Participation { participation, .. } if participation.assignment.is_some_and(|own| !own.fits_version_8()) => {
-                Version::WINNERS
-            }
-            MergeItem::Participation { participation, .. } if participation.result.as_ref().is_some_and(|result| result.seen.is_some()) => {
-                Version::SEEN_LAYOUTS
-            }
-            MergeItem::Participation { .. } | MergeItem::Settled(Settled { arm: Some(_), .. }) => Version::EXPERIMENTS,
-            MergeItem::Targeting(targeting) => targeting.version(),
-            MergeItem::Delivery(delivery) if delivery.was_snoozed || delivery.advanced_by != 0 => Version::EXTENDED_MERGE_PARTS,
-            MergeItem::Settled(record) if record.campaign_delivery.is_some() => Version::EXTENDED_MERGE_PARTS,
-            MergeItem::Settled(_)
-            | MergeItem::Delivery(_)
-            | MergeItem::Spread(_)
-            | MergeItem::Listing(_)
-            | MergeItem::Shown(_)
-            | MergeItem::Key(_)
-            | MergeItem::Merge(_) => Version::MERGES,
-        };
-        self.items.iter().map(version_of).max().unwrap_or(Version::MERGES)
     }
 
     /// Returns the approximate size.
@@ -303,7 +264,7 @@ fn export_part(user: &mut User, context: &mut Context<'_>, into: &UserId, taken:
     }
     if user.merged().is_none() {
         // The caller is resuming a merge that is over: the user was erased, and this ID now belongs to a new user.
-        if taken > 0 && context.settings.version.merge_detects_erased_source() {
+        if taken > 0 {
             return MergeReply::Unknown;
         }
         prepare_transfer(user, context, into);
@@ -338,8 +299,7 @@ fn prepare_transfer(user: &mut User, context: &mut Context<'_>, into: &UserId) {
     let User { settled, spreads, profile, .. } = std::mem::take(user);
     let Profile { listed, groups, signed_out, merges, key_aliases, targeting, .. } = profile.map(|profile| *profile).unwrap_or_default();
     // Only this shard can tell whether a record still blocks its campaign, because window IDs are per shard.
-    let is_blocking_campaign =
-        |record: &Settled| !context.settings.version.merge_voids_stale_records() || context.campaigns.is_blocked_by(&record.id, record);
+    let is_blocking_campaign = |record: &Settled| context.campaigns.is_blocked_by(&record.id, record);
     let void_if_stale = |record: Settled| if is_blocking_campaign(&record) { record } else { record.voided() };
     let mut records: Vec<Settled> = settled.iter().map(void_if_stale).collect();
     records.sort_by_key(|record| record.sequence);
@@ -445,7 +405,3 @@ fn receive_item(user: &mut User, context: &mut Context<'_>, from: &UserId, item:
 pub(super) fn discarded_by_merge() -> Ending {
     Ending { has_duplicate_response: true, ..Ending::because(State::Withdrawn, Reason::Merged) }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::REDIRECT_RETENTION as LED_ON_FOR;

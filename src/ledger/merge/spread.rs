@@ -22,7 +22,7 @@ pub(super) fn receive_spread(user: &mut User, context: &mut Context<'_>, mut spr
     }
     // A delivery that is still on screen from the previous window does not block this spread, unless it has
     // replaced that device's copy of this spread.
-    let checks_rounds = context.settings.version.merge_ignores_overdue_deliveries() && !user.has_key_alias(&id, spread.window);
+    let checks_rounds = !user.has_key_alias(&id, spread.window);
     let is_over = |own: &Delivery| checks_rounds && own.device().is_some() && own.is_overdue(context.at);
     let is_known = user.spreads.iter().any(|own| own.is_of(&id))
         || user.buffer.of(&id).any(|own| own.window != spread.window && !is_over(own))
@@ -63,9 +63,8 @@ pub(super) fn receive_progress(user: &mut User, context: &mut Context<'_>, sprea
 
 /// Extends a device's final record until the remaining spread closes, so that the device does not receive it again.
 /// A spread published after the record's window closed is a new delivery and is ignored.
-pub(super) fn count_for_spread(user: &User, context: &Context<'_>, record: &mut Settled) {
-    let is_done =
-        context.settings.version.merge_keeps_device_records() && record.scope == Scope::Device && ends_other_copy(context, record);
+pub(super) fn count_for_spread(user: &User, record: &mut Settled) {
+    let is_done = record.scope == Scope::Device && ends_other_copy(record);
     let is_same = |spread: &&Spread| spread.is_of(&record.id) && spread.ended.is_none() && spread.published_at < record.times.closes_at;
     if let Some(spread) = user.spreads.iter().find(is_same).filter(|_| is_done) {
         record.times.closes_at = record.times.closes_at.max(spread.closes_at);
@@ -77,14 +76,14 @@ fn count_records_for_spread(user: &mut User, context: &Context<'_>, id: &Engagem
     let records: Vec<Settled> = user.settled.of(id).filter(|record| is_blocking(context, record)).collect();
     for record in records {
         let mut longer = record.clone();
-        count_for_spread(user, context, &mut longer);
+        count_for_spread(user, &mut longer);
         extend_stored_record(user, context, &record, longer.times.closes_at);
     }
 }
 
 /// Extends a stored device-scoped record to at least `closes_at`.
 pub(super) fn extend_stored_record(user: &mut User, context: &Context<'_>, record: &Settled, closes_at: LedgerTime) {
-    if context.settings.version.merge_keeps_device_records() && record.scope == Scope::Device && record.times.closes_at < closes_at {
+    if record.scope == Scope::Device && record.times.closes_at < closes_at {
         user.remove_record(context, record);
         user.store_record(&Settled { times: Times { closes_at, ..record.times }, ..record.clone() }, context);
     }
@@ -95,21 +94,17 @@ pub(super) fn replace_expired_spread(user: &mut User, context: &Context<'_>, id:
     let is_expired = |own: &Spread| own.is_of(id) && own.window != window && matches!(own.ended, Some((State::Expired, _)));
     let Some(index) = user.spreads.iter().position(is_expired) else { return };
     // At the record limit, the record that a device finished the source's spread may have been dropped.
-    if !context.settings.version.merge_replaces_expired_spread() || user.reserve_record(context).is_err() {
+    if user.reserve_record(context).is_err() {
         return;
     }
     let own = user.spreads.remove(index);
-    let expired: Vec<Settled> =
-        user.settled.of(id).filter(|record| record.window == own.window && !ends_other_copy(context, record)).collect();
+    let expired: Vec<Settled> = user.settled.of(id).filter(|record| record.window == own.window && !ends_other_copy(record)).collect();
     expired.iter().for_each(|record| user.remove_record(context, record));
     user.add_key_alias(context, id, own.window, window);
 }
 
 /// Ends the target's spread on every device, because the publisher withdrew the source's.
 fn withdraw_spread(user: &mut User, context: &mut Context<'_>, id: &EngagementId) {
-    if !context.settings.version.merge_withdraws_spread() {
-        return;
-    }
     if let Some(own) = user.spreads.iter_mut().find(|own| own.is_of(id)) {
         if own.is_waiting() {
             context.report(OutcomeKind::Withdrawn, OutcomeSubject::spread(own, Reason::Merged));

@@ -10,7 +10,6 @@ use super::extensible::impl_extensible;
 use super::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, NoteName, ReaderName, UserId, VariantId, WindowId};
 use super::limits::Settings;
 use super::time::{LedgerTime, Millis};
-use super::version::Version;
 use crate::ledger::audit::AuditEntry;
 use crate::ledger::campaign::team::TeamSettings;
 use crate::ledger::campaign::{Campaign, Change};
@@ -237,34 +236,6 @@ impl Attach {
     fn is_as_released(&self) -> bool {
         self.waited == Millis(0) && self.tags.is_empty() && self.issued_at == 0 && self.revisions.is_empty() && self.fits_11_fields()
     }
-
-    /// Returns the lowest rule version that can decode the attach.
-    pub(crate) fn version(&self) -> Version {
-        match self.is_as_released() {
-            _ if self.visibility == Visibility::Released => Version::USE_REPORTS,
-            _ if !self.context.is_default() => Version::DEVICE_CONDITIONS,
-            _ if !self.acks.iter().all(Ack::is_as_released) => Version::OFFLINE_ANSWERS,
-            false => Version::EXTENDED_COMMANDS,
-            true => Version::RELEASED,
-        }
-    }
-
-    /// Clears the fields that `version` does not support. Dismisses that are removed get no reply.
-    #[must_use]
-    pub fn for_version(mut self, version: Version) -> Attach {
-        self.visibility = self.visibility.for_version(version);
-        if version < Version::DEVICE_CONDITIONS {
-            self.context = DeviceContext::default();
-        }
-        if version < Version::OFFLINE_ANSWERS {
-            self.acks.retain(|ack| !ack.is_dismiss);
-            self.acks.iter_mut().for_each(|ack| ack.revision = 0);
-        }
-        match version < Version::EXTENDED_COMMANDS {
-            true => Attach { waited: Millis(0), tags: Tags::default(), issued_at: 0, revisions: Vec::new(), ..self },
-            false => self,
-        }
-    }
 }
 
 /// The origin of an attach.
@@ -402,10 +373,6 @@ impl Visibility {
     pub(crate) fn without_release(self) -> Visibility {
         if self == Visibility::Released { Visibility::Hidden } else { self }
     }
-
-    pub(crate) fn for_version(self, version: Version) -> Visibility {
-        if version < Version::USE_REPORTS { self.without_release() } else { self }
-    }
 }
 
 /// How a connection ended.
@@ -417,10 +384,4 @@ pub enum Departure {
     Lost,
     /// Like `Lost`, but without a grace period, because the client missed a probe.
     Unresponsive,
-}
-
-impl Departure {
-    pub(crate) fn for_version(self, version: Version) -> Departure {
-        if self == Departure::Unresponsive && version < Version::USE_REPORTS { Departure::Lost } else { self }
-    }
 }

@@ -109,7 +109,7 @@ impl Engagement {
     /// Returns whether rule version 1 can represent all fields.
     #[must_use]
     pub fn is_as_released(&self) -> bool {
-        self.version() == Version::RELEASED
+        self.version() == Version::FIRST
     }
 
     /// Returns the lowest rule version that can decode the engagement.
@@ -118,8 +118,8 @@ impl Engagement {
         let Engagement { is_forever, revision, campaign, group, spacing, unseen_after, show_on, .. } = self;
         match *is_forever || *revision > 0 || *campaign > 0 || group.is_some() || spacing.is_some() || unseen_after.is_some() {
             _ if show_on.is_some() => Version::DEVICE_CONDITIONS,
-            true => Version::EXTENDED_COMMANDS,
-            false => Version::RELEASED,
+            true => Version::SIXTH,
+            false => Version::FIRST,
         }
     }
 }

@@ -88,7 +88,7 @@ impl Settings {
     /// Returns the buffer limits for a merge. It combines two buffers, and there is no caller to return a rejection to.
     pub(crate) fn merged_buffer(&self) -> BufferLimits {
         let BufferLimits { deliveries_max, bytes_max, overflow } = self.buffer();
-        if !self.version.merge_doubles_buffer() || mutant!(MergeDropsWhatIsTooMuch) {
+        if mutant!(MergeDropsWhatIsTooMuch) {
             return BufferLimits { deliveries_max, bytes_max, overflow };
         }
         BufferLimits { deliveries_max: 2 * deliveries_max, bytes_max: 2 * bytes_max, overflow: Overflow::DropOldest }
@@ -132,7 +132,7 @@ impl Default for Settings {
             devices_max: 16,
             outcomes_max: 50_000,
             ledger_bytes_max: 512 * 1024 * 1024,
-            version: Version::RELEASED,
+            version: Version::FIRST,
             outcomes_keep: Millis(7 * 24 * 3_600_000),
             outcomes_bytes_max: 32 * 1024 * 1024,
             outcomes_behind: 0,

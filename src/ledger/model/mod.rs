@@ -1,9 +1,10 @@
 //! The data types that the ledger exchanges with the rest of the server.
 //!
 //! A [`command::Command`] goes in, and a [`reply::Reply`] and a list of [`effect::Effect`]s come out. Read-only queries
-//! return the types in [`view`]. [`version`] defines the rule version gates, and `classification` which commands force
-//! an upgrade. `content` packs an engagement, and `extensible` adds stored fields without breaking older versions.
-//! `repeats` removes equal payloads from a list of commands.
+//! return the types in [`view`]. [`version`] defines the rule versions, and `replay_only` the gates of the old ones.
+//! `classification` is the table of commands. `content` packs an engagement, `extensible` adds stored fields without
+//! breaking older versions, and `retired` keeps the position of an unused variant. `repeats` removes equal payloads
+//! from a list of commands.
 
 pub mod command;
 mod classification;
@@ -15,6 +16,8 @@ pub mod limits;
 pub mod time;
 pub mod duration;
 pub mod version;
+mod replay_only;
+pub mod retired;
 pub mod view;
 pub mod window;
 pub(super) mod content;
@@ -30,6 +33,7 @@ pub(super) use self::extensible::impl_extensible;
 pub(super) use self::ids::{ConnectionId, DeviceId, EngagementId, UserId, VariantId, WindowId};
 pub(super) use self::limits::Settings;
 pub(super) use self::reply::{Reply, State};
+pub(super) use self::retired::Retired;
 pub(super) use self::time::{LedgerTime, Millis};
 pub(super) use self::version::Version;
 pub(super) use self::window::Window;

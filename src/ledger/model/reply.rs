@@ -282,7 +282,3 @@ impl State {
         matches!(self, State::Completed | State::Dismissed)
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::ExceededLimit as Bound;

@@ -111,20 +111,18 @@ impl OutcomeLog {
         self.totals[outcome.what as usize] += 1;
         let at = outcome.at;
         self.restore(outcome);
-        match settings.version {
-            version if version.retains_outcomes_by_count() => {
-                while !self.sealed.is_empty() && self.retained_count() > u64::from(settings.outcomes_max) {
-                    self.drop_oldest();
-                }
+        if settings.version.retains_outcomes_by_count() {
+            while !self.sealed.is_empty() && self.retained_count() > u64::from(settings.outcomes_max) {
+                self.drop_oldest();
             }
-            version if version.expires_outcomes_only_on_push() => self.trim(settings, at),
-            _ => self.pass_time(settings, at, exist_since),
+        } else {
+            self.pass_time(settings, at, exist_since);
         }
     }
 
     /// Enforces the size and count limits, and drops a batch of expired outcomes that no reader or campaign needs.
     pub(crate) fn pass_time(&mut self, settings: &Settings, at: LedgerTime, exist_since: LedgerTime) {
-        if !settings.version.expires_outcomes_on_timer() {
+        if settings.version.retains_outcomes_by_count() {
             return;
         }
         self.make_room(settings, at);
@@ -164,7 +162,7 @@ impl OutcomeLog {
     /// out instead. Returns `None` if the log is empty or a campaign needs the oldest outcome.
     pub(crate) fn next_due(&self, settings: &Settings, at: LedgerTime, exist_since: LedgerTime) -> Option<LedgerTime> {
         let oldest = self.oldest_at()?;
-        if !settings.version.expires_outcomes_on_timer() || oldest >= exist_since {
+        if settings.version.retains_outcomes_by_count() || oldest >= exist_since {
             return None;
         }
         let Millis(keep) = settings.outcomes_keep;
@@ -182,26 +180,8 @@ impl OutcomeLog {
         self.sealed.front().map(|segment| segment.first_at).or_else(|| Some(self.open.first()?.at))
     }
 
-    /// Applies the retention of rule version 2: drops whole segments that are over a limit, or expired and read.
-    fn trim(&mut self, settings: &Settings, at: LedgerTime) {
-        while let Some(oldest) = self.sealed.front() {
-            let last = self.dropped + u64::from(oldest.count);
-            let is_old = oldest.last_at.plus(settings.outcomes_keep) <= at && self.readers.needed_after(at) >= last;
-            if !(is_old || self.is_over_limit(settings)) {
-                return;
-            }
-            self.drop_oldest();
-        }
-    }
-
     fn is_over_limit(&self, settings: &Settings) -> bool {
-        let open_bytes = if settings.version.counts_unpacked_outcomes() { self.open_bytes } else { 0 };
-        self.sealed_bytes + open_bytes > settings.outcomes_bytes_max || self.retained_count() > settings.outcomes_count_max()
-    }
-
-    /// Returns whether the log has reached half of its size or count limit.
-    pub(crate) fn is_half_full(&self, settings: &Settings) -> bool {
-        self.bytes() > settings.outcomes_bytes_max / 2 || self.retained_count() > settings.outcomes_count_max() / 2
+        self.sealed_bytes + self.open_bytes > settings.outcomes_bytes_max || self.retained_count() > settings.outcomes_count_max()
     }
 
     /// Returns whether the user is a visitor, and visitors fill half of the log's size or count limit. If so, it counts
@@ -218,7 +198,7 @@ impl OutcomeLog {
     fn make_room(&mut self, settings: &Settings, at: LedgerTime) {
         while self.is_over_limit(settings) {
             let dropped_before = self.dropped;
-            let is_gradual = settings.version.trims_outcomes_gradually() && self.sealed.len() < PARTS;
+            let is_gradual = self.sealed.len() < PARTS;
             match self.sealed.front() {
                 Some(oldest) if is_gradual && oldest.count as usize > PART_COUNT => {
                     let outcomes = unpack(oldest);

@@ -8,7 +8,3 @@ pub mod log;
 pub(super) mod segment;
 pub(super) mod dictionary;
 pub mod readers;
-
-// Names of released versions.
-#[doc(hidden)]
-pub use super::reads::past;

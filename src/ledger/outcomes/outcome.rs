@@ -154,7 +154,3 @@ pub struct CursorExpired {
     /// The oldest valid cursor.
     pub oldest: u64,
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::OutcomeKind as What;

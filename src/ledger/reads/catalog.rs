@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::ledger::campaign::registry::CatalogScope;
 use crate::ledger::campaign::registry::{CampaignView, StoredCampaign};
 use crate::ledger::campaign::totals::Totals;
 use crate::ledger::campaign::{Campaign, CampaignState};
@@ -87,7 +88,3 @@ impl Ledger {
         sizes
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use crate::ledger::campaign::registry::CatalogScope;

@@ -273,11 +273,10 @@ impl Inquiry<'_> {
 
     /// Describes the requirement that keeps an open delivery from being shown.
     fn withheld(&self, campaign: &Campaign, delivery: &Delivery) -> Option<Finding> {
-        let is_enforced = self.ledger.settings.version.requires_eligibility_until_shown();
         let (cause, detail) = self.excluded(campaign).filter(|_| !delivery.is_seen() && !delivery.is_exempt())?;
         // The tags that the user had when the delivery was created probably return with the next connection.
         let needs_tags = detail.ends_with(TAGS_UNKNOWN);
-        (!needs_tags && (is_enforced || delivery.holders().is_empty() && cause != Cause::Trigger)).then_some((cause, detail))
+        (!needs_tags).then_some((cause, detail))
     }
 
     fn outside_audience(&self, campaign: &Campaign) -> Option<String> {

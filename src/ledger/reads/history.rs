@@ -15,7 +15,7 @@ impl Ledger {
                 HistoryReply::Revisions(earlier.take(REVISIONS_PER_REPLY).cloned().collect())
             }
             HistoryQuery::Layouts(number) => {
-                let campaign = self.campaigns.by_number(*number).filter(|_| self.settings.version.reads_answers_as_seen());
+                let campaign = self.campaigns.by_number(*number);
                 let layouts =
                     campaign.map_or_else(|| self.campaigns.stored_layouts(*number), |campaign| self.campaigns.layouts_of(campaign));
                 HistoryReply::Layouts(Arc::new(layouts))

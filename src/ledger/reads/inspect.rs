@@ -135,7 +135,7 @@ impl Ledger {
     #[must_use]
     pub fn deliveries_at(&self, at: LedgerTime, user: &UserId, (after, limit): (u64, usize)) -> Vec<DeliveryView> {
         let Some(user) = self.user_with_campaign_changes(user) else { return Vec::new() };
-        let mut views = self.decodable(views::delivery_views(&user, &self.campaigns, at.max(self.now), self.settings.version));
+        let mut views = views::delivery_views(&user, &self.campaigns, at.max(self.now), self.settings.version);
         views.retain(|view| view.sequence > after);
         if let Some(last) = limit.checked_sub(1).and_then(|last| views.get(last)).map(|view| view.sequence) {
             views.retain(|view| view.sequence <= last);
@@ -147,22 +147,9 @@ impl Ledger {
     /// timeline can be slow, so it is left to the caller.
     #[must_use]
     pub fn engagement_parts(&self, user: &UserId, id: &EngagementId) -> Option<(Vec<DeliveryView>, OutcomeLog)> {
-        let deliveries = self.decodable(views::engagement_views(
-            &*self.user_with_campaign_changes(user)?,
-            &self.campaigns,
-            id,
-            self.now,
-            self.settings.version,
-        ));
+        let deliveries =
+            views::engagement_views(&*self.user_with_campaign_changes(user)?, &self.campaigns, id, self.now, self.settings.version);
         if deliveries.is_empty() { None } else { Some((deliveries, self.outcomes.clone())) }
-    }
-
-    /// Clears the fields that some node may be unable to decode under the current rule version.
-    fn decodable(&self, mut views: Vec<DeliveryView>) -> Vec<DeliveryView> {
-        if self.settings.version.hides_waits() {
-            views.iter_mut().for_each(|view| view.waits = None);
-        }
-        views
     }
 
     /// Returns the outcome log.

@@ -16,8 +16,8 @@ pub struct PastView {
     pub timeline: Vec<Outcome>,
     /// The IDs merged into this user. Outcomes from before a merge remain under those IDs.
     pub other_ids: Vec<UserId>,
-    /// A delivery that settled after this time still has a record, unless it was reset.
-    pub remembered_since: LedgerTime,
+    /// Always the highest time. A node of 0.8.0 ignores the outcomes after it.
+    pub(crate) remembered_since: LedgerTime,
 }
 
 impl PastView {
@@ -39,11 +39,6 @@ impl Ledger {
         let known = self.users.get(user).map(|known| known.user(carry));
         let merges = known.iter().flat_map(|known| &known.profile).flat_map(|profile| &profile.merges);
         let other_ids = merges.filter(|merge| merge.stage == Stage::Over).map(|merge| merge.from.clone()).collect();
-        // Under rule version 1, outcomes have no answers and are not anonymized when a user is erased.
-        let outcomes = if self.settings.version.hides_past_outcomes() { OutcomeLog::default() } else { self.outcomes.clone() };
-        // From rule version 5, every reset has an outcome, so it need not be inferred from a missing record.
-        let remembered_since =
-            if !self.settings.version.reset_always_reports_outcome() { self.now.before(carry) } else { LedgerTime(u64::MAX) };
-        (PastView { timeline: Vec::new(), other_ids, remembered_since }, outcomes)
+        (PastView { timeline: Vec::new(), other_ids, remembered_since: LedgerTime(u64::MAX) }, self.outcomes.clone())
     }
 }

@@ -23,7 +23,7 @@ use crate::ledger::campaign::team::TeamSettings;
 use crate::ledger::capacity::Capacity;
 use crate::ledger::features::picker::{self, PickerView};
 use crate::ledger::ledger::Ledger;
-use crate::ledger::model::{Command, EngagementId, LedgerTime, UserId, Version};
+use crate::ledger::model::{EngagementId, LedgerTime, Retired, UserId, Version};
 use crate::ledger::responses::ResponseKey;
 use crate::ledger::responses::deletion::Expiry;
 use crate::ledger::targeting::attributes::Attributes;
@@ -97,15 +97,10 @@ pub enum TargetingQuery {
 /// The result of a [`TargetingQuery`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TargetingReply {
-    /// The shard's owner runs a version without this query.
-    Unsupported,
+    Unsupported(Retired),
     /// The caller's copy of the triggers is current.
     SameTriggers,
-    /// Triggers whose conditions compare by spelling. The digest of an empty list is 0.
-    Triggers {
-        digest: u64,
-        triggers: Vec<Trigger>,
-    },
+    TriggersBySpelling(Retired),
     Attributes(Attributes),
     /// One entry per campaign that is not deleted, newest first.
     Explanations(Vec<Explanation>),
@@ -113,17 +108,13 @@ pub enum TargetingReply {
     Audit(Vec<AuditEntry>),
     Capacity(Capacity),
     History(HistoryReply),
-    /// Replaces `Triggers` once conditions compare by meaning. The same triggers then have another digest.
-    TriggersByMeaning {
-        digest: u64,
-        triggers: Vec<Trigger>,
-    },
+    TriggersByMeaning(Retired),
     Sample(Sample),
     Picker(Option<PickerView>),
     /// One entry per variant, or a single one without variants. Empty for an unknown campaign.
     Experiment(Vec<ArmCounts>),
-    /// Replaces `TriggersByMeaning` from rule version 9, again with another digest.
-    TriggersWithShortForms {
+    /// The digest of an empty list is 0.
+    Triggers {
         digest: u64,
         triggers: Vec<Trigger>,
     },
@@ -192,36 +183,6 @@ impl TargetingQuery {
             | TargetingQuery::Sample(_) => None,
         }
     }
-
-    /// Returns the lowest rule version that can decode the query.
-    #[must_use]
-    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
-    pub fn version(&self) -> Version {
-        match self {
-            TargetingQuery::Capacity => Version::TARGETING_LIMITS,
-            TargetingQuery::History(HistoryQuery::Revisions { .. } | HistoryQuery::Layouts(_)) => Version::REVISIONS,
-            TargetingQuery::History(HistoryQuery::DryRun(commands)) => {
-                commands.iter().map(Command::version).fold(Version::REVISIONS, Version::max)
-            }
-            TargetingQuery::Sample(_) => Version::SAMPLE_QUERY,
-            TargetingQuery::Picker(_) => Version::PICKER,
-            TargetingQuery::Experiment(_) => Version::EXPERIMENTS,
-            TargetingQuery::Definitions { .. } | TargetingQuery::Copies(_) => Version::ARCHIVES,
-            TargetingQuery::Crossed(_) => Version::WINNERS,
-            TargetingQuery::TeamSettings | TargetingQuery::HeldByCap(_) => Version::CAP,
-            TargetingQuery::Members(_) => Version::AUDIENCE_USERS,
-            TargetingQuery::ForVisitors | TargetingQuery::RuleVersion => Version::REQUESTS,
-            TargetingQuery::Link(_) | TargetingQuery::Lookup(_) => Version::LOOKUPS,
-            TargetingQuery::TriggersWithProperties { .. } | TargetingQuery::Extras(_) => Version::EVENT_VALUES,
-            TargetingQuery::Contacts(_) => Version::RESULT_QUERIES,
-            TargetingQuery::HasSettledContent { .. } => Version::SETTLED_CONTENT_QUERY,
-            TargetingQuery::Expiry => Version::DELETIONS,
-            TargetingQuery::MergeTargets(_) | TargetingQuery::FormerKeys { .. } | TargetingQuery::ExpiredBefore => Version::EXACT_DELETIONS,
-            TargetingQuery::Triggers { .. } | TargetingQuery::Attributes(_) | TargetingQuery::Explain(_) | TargetingQuery::Audit { .. } => {
-                Version::TARGETING
-            }
-        }
-    }
 }
 
 impl Ledger {
@@ -265,9 +226,7 @@ impl Ledger {
                 blocks_visitors: self.blocks_visitors(),
                 imported: self.campaigns.imported.clone(),
             },
-            TargetingQuery::Capacity if self.settings.version.reports_visitor_limits() && self.blocks_visitors() => {
-                TargetingReply::CapacityWithoutVisitors(self.capacity())
-            }
+            TargetingQuery::Capacity if self.blocks_visitors() => TargetingReply::CapacityWithoutVisitors(self.capacity()),
             TargetingQuery::Capacity => TargetingReply::Capacity(self.capacity()),
             TargetingQuery::History(query) => TargetingReply::History(self.query_history(query, at)),
             TargetingQuery::Expiry => TargetingReply::Expiry(self.campaigns.collection.expiry.latest),
@@ -284,15 +243,14 @@ impl Ledger {
 
     /// Returns the triggers, unless their digest is `known`. The digest starts from `seed`.
     fn triggers(&self, known: u64, seed: u64, at: LedgerTime) -> TargetingReply {
-        let comparison = Comparison::of(self.settings.version);
-        let fold =
-            |digest: u64, trigger: Cow<'_, Trigger>| xxh3_64_with_seed(&trigger.fingerprint().to_le_bytes(), digest ^ comparison as u64);
-        let triggers = || self.campaigns.triggers(at, self.settings.version).map(Cow::into_owned).collect();
-        match (self.campaigns.triggers(at, self.settings.version).fold(seed, fold), comparison) {
-            (digest, _) if digest == known => TargetingReply::SameTriggers,
-            (digest, Comparison::BySpelling) => TargetingReply::Triggers { digest, triggers: triggers() },
-            (digest, Comparison::ByMeaning) => TargetingReply::TriggersByMeaning { digest, triggers: triggers() },
-            (digest, Comparison::WithShortForms) => TargetingReply::TriggersWithShortForms { digest, triggers: triggers() },
+        let fold = |digest: u64, trigger: Cow<'_, Trigger>| {
+            xxh3_64_with_seed(&trigger.fingerprint().to_le_bytes(), digest ^ Comparison::WithShortForms as u64)
+        };
+        let triggers = || self.campaigns.triggers(at, self.settings.version);
+        let digest = triggers().fold(seed, fold);
+        if digest == known {
+            return TargetingReply::SameTriggers;
         }
+        TargetingReply::Triggers { digest, triggers: triggers().map(Cow::into_owned).collect() }
     }
 }

@@ -16,7 +16,7 @@ impl Ledger {
     /// `at` without offering or releasing anything.
     #[must_use]
     pub fn quiet_window(&self, command: &Command, at: LedgerTime) -> Option<Window> {
-        let id = command.user().filter(|_| self.settings.version.welcomes_early() && !command.is_from_link())?;
+        let id = command.user().filter(|_| !command.is_from_link())?;
         let user = self.users.hot(id)?;
         let is_idle = has_nothing_to_show(user, &self.campaigns, at, self.settings.version)
             && user.spreads.is_empty()
@@ -73,18 +73,4 @@ fn has_nothing_to_show(user: &User, campaigns: &Campaigns, at: LedgerTime, versi
         delivery.is_waiting(at) || delivery.waits_for_request() || cap::wait(user, campaigns, delivery, at, version).is_some()
     };
     user.buffer.iter().all(|delivery| delivery.holders().is_empty() && waits(delivery))
-}
-
-// Names of released versions. They picked the commands that could wait, and `false` was always a safe answer.
-#[doc(hidden)]
-impl Ledger {
-    #[must_use]
-    pub fn is_empty_hello(&self, _command: &Command, _at: LedgerTime) -> bool {
-        false
-    }
-
-    #[must_use]
-    pub fn is_independent_ack(&self, _command: &Command, _until: LedgerTime) -> bool {
-        false
-    }
 }

@@ -10,16 +10,6 @@ use crate::ledger::responses::{PendingDuplicate, ResponseKey};
 const PENDING_PER_READ: usize = 256;
 
 impl Ledger {
-    /// Returns whether answers exist only in an outcome log that is about to evict them. The shard should then upgrade
-    /// its rules without waiting.
-    #[must_use]
-    pub fn may_evict_answers(&self) -> bool {
-        let is_filling = self.outcomes.is_half_full(&self.settings);
-        !self.settings.version.stores_responses()
-            && is_filling
-            && self.campaigns.collecting(CatalogScope::All).any(|(_, collects)| collects)
-    }
-
     /// Returns the number of [`ResponseChange`]s that this ledger has emitted.
     #[must_use]
     pub fn response_sequence(&self) -> u64 {

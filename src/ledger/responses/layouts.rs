@@ -16,7 +16,7 @@ pub const LAYOUTS_MAX: usize = 64;
 /// A campaign keeps more layouts while their encoded size is within this limit.
 const LAYOUTS_MAX_BYTES: usize = 256 * 1024;
 /// Maximum number of switches between layouts, which keeps all of them within one message between nodes.
-pub const LAYOUT_CHANGES_MAX: usize = 500;
+const LAYOUT_CHANGES_MAX: usize = 500;
 
 /// The parts of a payload that give its answers their meaning.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

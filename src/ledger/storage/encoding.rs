@@ -18,7 +18,6 @@ impl Serialize for UserExtension<'_> {
         let reset_in = Some(*reset_in).filter(|window| *window != WindowId::default());
         match self.1 {
             version if version.uses_original_format() => serializer.serialize_unit(),
-            version if !version.has_extended_user_snapshot() => (reset_in, evaluated_change, profile).serialize(serializer),
             version if version < Version::TARGETING => {
                 (reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at).serialize(serializer)
             }

@@ -33,9 +33,9 @@ use crate::ledger::outcomes::segment::Segment;
 use crate::ledger::user::User;
 
 /// The snapshot format of rule version 1. Each later rule version adds one to the format number.
-const RELEASED_FORMAT: u16 = 3;
+const FIRST_FORMAT: u16 = 3;
 /// The newest snapshot format that this build supports.
-pub const SNAPSHOT_VERSION: u16 = RELEASED_FORMAT + Version::NEWEST.0 - Version::RELEASED.0;
+pub const SNAPSHOT_VERSION: u16 = FIRST_FORMAT + Version::NEWEST.0 - Version::FIRST.0;
 
 /// The target size of a chunk.
 const CHUNK_BYTES: usize = 256 * 1024;
@@ -163,7 +163,7 @@ impl View {
     }
 }
 
-/// The header extension, present from rule version 2.
+/// The header extension, present after rule version 1.
 #[derive(Debug, Serialize, Deserialize)]
 struct Newer {
     segment_count: u64,
@@ -235,16 +235,13 @@ fn read_newer(bytes: &[u8], format: u16) -> Option<(DecodedUserExtension, &[u8])
     if format >= format_of(Version::EXPERIMENTS) {
         return postcard::take_from_bytes(bytes).ok();
     }
-    let ((reset_in, evaluated_change, profile), rest) = postcard::take_from_bytes(bytes).ok()?;
-    let is_extended = format >= format_of(Version::EXTENDED_USER_SNAPSHOT);
-    let ((tags_issued_at, next_repeat_at), rest) =
-        if is_extended { postcard::take_from_bytes(rest).ok()? } else { (Default::default(), rest) };
+    let ((reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at), rest) = postcard::take_from_bytes(bytes).ok()?;
     let (targeting, rest) = if format >= format_of(Version::TARGETING) { postcard::take_from_bytes(rest).ok()? } else { (None, rest) };
     Some(((reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at, targeting, Participations::default()), rest))
 }
 
 fn format_of(version: Version) -> u16 {
-    RELEASED_FORMAT + version.0 - Version::RELEASED.0
+    FIRST_FORMAT + version.0 - Version::FIRST.0
 }
 
 /// Concatenates encoded items into chunks of about [`CHUNK_BYTES`].
@@ -338,7 +335,7 @@ impl Default for Restore {
             segments_left: 0,
             outcomes_left: 0,
             has_head: false,
-            format: RELEASED_FORMAT,
+            format: FIRST_FORMAT,
             recent,
             idle_users: Vec::new(),
         }
@@ -397,7 +394,7 @@ impl Restore {
             } else if self.users_left > 0 {
                 let damaged = || SnapshotError::Damaged("cannot decode a user");
                 let ((id, mut user), mut left): ((UserId, User), _) = postcard::take_from_bytes(rest).map_err(|_| damaged())?;
-                if self.format > RELEASED_FORMAT {
+                if self.format > FIRST_FORMAT {
                     let newer: DecodedUserExtension;
                     (newer, left) = read_newer(left, self.format).ok_or_else(damaged)?;
                     user.take_newer(newer);
@@ -435,7 +432,8 @@ impl Restore {
 
     fn take_head<'a>(&mut self, chunk: &'a [u8]) -> Result<&'a [u8], SnapshotError> {
         let (version, _): (u16, _) = postcard::take_from_bytes(chunk).map_err(|_| SnapshotError::Damaged("missing format version"))?;
-        if !(RELEASED_FORMAT..=SNAPSHOT_VERSION).contains(&version) {
+        // No release wrote the formats between these.
+        if version != FIRST_FORMAT && !(format_of(Version::SIXTH)..=SNAPSHOT_VERSION).contains(&version) {
             return Err(SnapshotError::Version { found: version, known: SNAPSHOT_VERSION });
         }
         let (head, mut rest): (Head, _) =
@@ -446,7 +444,7 @@ impl Restore {
         self.users_left = head.user_count;
         self.outcomes_left = head.outcomes.kept;
         self.ledger.outcomes = OutcomeLog::with_meta(&head.outcomes);
-        if version > RELEASED_FORMAT {
+        if version > FIRST_FORMAT {
             let newer: Newer;
             (newer, rest) = postcard::take_from_bytes(rest).map_err(|_| SnapshotError::Damaged("cannot decode the header"))?;
             self.segments_left = newer.segment_count;

@@ -24,10 +24,3 @@ pub enum Identity {
     /// By an ID that was merged into the user.
     Merged,
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use super::{
-    features::{picker, writes},
-    reads::{lookup, query, usage},
-};

@@ -8,7 +8,7 @@ use super::answers::{report_correction, report_step};
 use super::{Context, Delivery, Ending, OutcomeSubject, Settled, User};
 use crate::ledger::hooks;
 use crate::ledger::model::reply::{AckReply, Confirm};
-use crate::ledger::model::{Ack, Action, By, DeviceId, Payload, State};
+use crate::ledger::model::{Ack, Action, By, DeviceId, State};
 use crate::ledger::outcomes::outcome::OutcomeKind;
 
 /// What an ack has changed in an open delivery.
@@ -28,7 +28,7 @@ pub(crate) struct Progress {
 impl User {
     /// Applies an ack or dismiss. If a merge replaced the delivery with its key, it applies to the replacement.
     pub fn ack(&mut self, context: &mut Context<'_>, by: &By, ack: &Ack) -> AckReply {
-        match self.resolve_alias(context, &ack.id, ack.window, &by.device) {
+        match self.resolve_alias(&ack.id, ack.window, &by.device) {
             Some(window) => self.route_ack(context, by, &Ack { window, ..ack.clone() }).about(ack.window),
             None => self.route_ack(context, by, ack),
         }
@@ -38,8 +38,7 @@ impl User {
     fn route_ack(&mut self, context: &mut Context<'_>, by: &By, ack: &Ack) -> AckReply {
         let key = ack.key();
         let open = self.buffer.find(&key, &by.device);
-        let checks_sign_out = !ack.is_dismiss || open.is_some() || context.settings.version.dismiss_checks_sign_out_first();
-        if checks_sign_out && by.issued_at > 0 && self.is_signed_out(by.issued_at) {
+        if by.issued_at > 0 && self.is_signed_out(by.issued_at) {
             return AckReply::SignedOut { id: key.id, window: key.window };
         }
         // A survey link has access to only one engagement.
@@ -150,7 +149,7 @@ pub(super) fn confirm(context: &Context<'_>, delivery: &Delivery, state: State, 
         state,
         yours: state.is_settled(),
         at: context.at,
-        stored: reported_data(context, ack).map(|data| delivery.data() == Some(data)),
+        stored: ack.data.as_ref().map(|data| delivery.data() == Some(data)),
     }
 }
 
@@ -163,11 +162,6 @@ fn confirm_settled(context: &Context<'_>, record: &Settled, device: &DeviceId, a
         state: record.state,
         yours: record.is_settled_by(device),
         at: context.at,
-        stored: reported_data(context, ack).map(|data| record.has_data(data)),
+        stored: ack.data.as_ref().map(|data| record.has_data(data)),
     }
-}
-
-/// Returns the data for which a confirm reports `stored`. Older nodes cannot decode that field.
-fn reported_data<'a>(context: &Context<'_>, ack: &'a Ack) -> Option<&'a Payload> {
-    ack.data.as_ref().filter(|_| context.settings.version.keeps_offline_answers())
 }

@@ -54,9 +54,9 @@ impl User {
     }
 
     /// Resolves a key that `device` sent to the window of the remaining copy. Returns `None` if no alias applies.
-    pub fn resolve_alias(&self, context: &Context<'_>, id: &EngagementId, window: WindowId, device: &DeviceId) -> Option<WindowId> {
+    pub fn resolve_alias(&self, id: &EngagementId, window: WindowId, device: &DeviceId) -> Option<WindowId> {
         let keys = &self.profile.as_ref().filter(|_| self.has_key_alias(id, window))?.key_aliases;
-        if !context.settings.version.resolves_aliases_per_device() || mutant!(OtherKeyForAllDevices) {
+        if mutant!(OtherKeyForAllDevices) {
             return last_alias(keys, id, window);
         }
         // A different copy may remain for each device. Use the first one that this device has open or finalized.
@@ -64,7 +64,7 @@ impl User {
         for now in alias_chain(keys, id, window) {
             let key = Key { id: id.clone(), window: now };
             let record = self.settled.find(&key, device);
-            if self.buffer.find(&key, device).is_some() || record.as_ref().is_some_and(|record| ends_other_copy(context, record)) {
+            if self.buffer.find(&key, device).is_some() || record.as_ref().is_some_and(ends_other_copy) {
                 return Some(now);
             }
             ended = ended.or(record.map(|_| now));

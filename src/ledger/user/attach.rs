@@ -88,10 +88,10 @@ impl User {
             .unwrap_or_default()
             .max(self.tags_issued_at);
         let is_older = attach.issued_at > 0 && newest > attach.issued_at;
-        if is_older && context.settings.version.newest_token_sets_tags() && !mutant!(LastHelloTags) {
+        if is_older && !mutant!(LastHelloTags) {
             return;
         }
-        self.tags_issued_at = if context.settings.version.tags_outlive_their_device() { attach.issued_at } else { 0 };
+        self.tags_issued_at = attach.issued_at;
         if !attach.tags.is_empty() || self.profile.is_some() {
             self.profile.get_or_insert_default().tags = Some(attach.tags.clone()).filter(|tags| !tags.is_empty());
         }

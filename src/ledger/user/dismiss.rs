@@ -34,16 +34,14 @@ impl User {
     /// Releases all holders until `span` has passed, and sends a withdraw to all but the sender.
     fn snooze(&mut self, context: &mut Context<'_>, index: usize, by: &By, span: Millis) {
         let delivery = self.buffer.get_mut(index);
-        if context.settings.version.snooze_cancels_unseen() {
-            delivery.unseen_at = LedgerTime(0);
-        }
+        delivery.unseen_at = LedgerTime(0);
         // A repeated dismissal does not extend the snooze.
         if delivery.is_waiting(context.at) {
             return;
         }
         delivery.waits_until = context.at.plus(span);
         delivery.end_request();
-        delivery.was_snoozed = context.settings.version.dismiss_counts_as_seen();
+        delivery.was_snoozed = context.settings.version.snooze_counts_as_seen();
         for holder in delivery.holders().to_vec() {
             match self.devices.connection_to_notify(&holder.device, Some(by)) {
                 None if holder.device == by.device => delivery.release(&holder.device),

@@ -49,8 +49,7 @@ impl User {
 
     fn expiry_reason(&self, context: &Context<'_>, delivery: &Delivery) -> Reason {
         let is_spaced = self.spaced_until(delivery).is_some_and(|until| until > delivery.expires_at);
-        let was_blocked_by_group =
-            context.settings.version.group_wait_expires_as_spacing() && !delivery.is_seen() && self.is_group_on_screen(delivery);
+        let was_blocked_by_group = !delivery.is_seen() && self.is_group_on_screen(delivery);
         if (is_spaced || was_blocked_by_group) && delivery.needs_turn() {
             return Reason::Spacing;
         }
@@ -72,8 +71,7 @@ impl User {
                 self.buffer.get_mut(index).unseen_at = later;
                 continue;
             }
-            let is_blocked =
-                context.settings.version.unseen_waits_while_blocked() && !context.campaigns.may_offer(&delivery.content, delivery.state);
+            let is_blocked = !context.campaigns.may_offer(&delivery.content, delivery.state);
             let may_be_offered_later =
                 is_blocked && context.campaigns.is_paused(&delivery.content) || !hooks::is_still_targeted(self, context, delivery);
             let is_unseen = !delivery.is_seen();
@@ -92,7 +90,7 @@ impl User {
             // Check suspended timers even without a group, because an edit may have removed the group.
             delivery.unseen_at == NEVER || delivery.unseen_at > LedgerTime(0) && delivery.content.group_bytes().is_some()
         };
-        if !context.settings.version.unseen_waits_while_blocked() || !self.buffer.iter().any(is_timed) || mutant!(UnseenWhileKeptBack) {
+        if !self.buffer.iter().any(is_timed) || mutant!(UnseenWhileKeptBack) {
             return;
         }
         for index in 0..self.buffer.len() {
@@ -172,7 +170,7 @@ impl User {
 
 /// Returns the `unseen` deadline of a campaign delivery, measured from the campaign's possibly postponed start.
 fn unseen_after_start(context: &Context<'_>, delivery: &Delivery) -> Option<LedgerTime> {
-    let starts_at = context.campaigns.starts_at(&delivery.content).filter(|_| context.settings.version.campaign_edit_moves_unseen())?;
+    let starts_at = context.campaigns.starts_at(&delivery.content)?;
     let deadline = starts_at.plus(delivery.content.unseen_after()?);
     (!delivery.is_seen()).then_some(deadline)
 }

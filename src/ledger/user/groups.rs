@@ -43,7 +43,7 @@ impl User {
         let Some(group) = content.group() else { return };
         let (profile, id) = (self.profile.get_or_insert_default(), content.id());
         // Each device may have its own delivery. The interval starts when the first of them is shown.
-        if !context.settings.version.spacing_starts_at_first_device() || !profile.was_shown_since(&group, &id, published_at) {
+        if !profile.was_shown_since(&group, &id, published_at) {
             profile.shown(group, id, context.at);
         }
     }

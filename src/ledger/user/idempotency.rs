@@ -78,9 +78,7 @@ impl User {
 
     /// Returns whether a publish must wait, because a merge in progress may bring the same engagement.
     pub fn must_wait_for_merge(&self, context: &Context<'_>, engagement: &Engagement) -> bool {
-        context.settings.version.publish_waits_for_merge()
-            && self.waits_for_merge(context)
-            && self.find_duplicate(context, engagement).is_none()
+        self.waits_for_merge(context) && self.find_duplicate(context, engagement).is_none()
     }
 
     /// Returns the window of a new delivery. No earlier delivery of the engagement has had its ID.
@@ -94,7 +92,7 @@ impl User {
             None => {
                 // A session window opened under a longer `window_length` can outlast this delivery's record. Using its
                 // ID would allow the same key to be issued twice.
-                let outlives = version.avoids_window_id_reuse() && session.closes_at > context.at.plus(window_length);
+                let outlives = session.closes_at > context.at.plus(window_length);
                 let id = if outlives || self.reset_in == session.id { context.next_window() } else { session.id };
                 Window::open(id, context.at, window_length)
             }

@@ -4,7 +4,7 @@ use super::state::DELIVERY_BYTES;
 use super::{Context, Delivery, Ending, Spread, User};
 use crate::ledger::model::limits::{BufferLimits, FOREVER_MAX, Overflow};
 use crate::ledger::model::reply::ExceededLimit;
-use crate::ledger::model::{Settings, State, Version};
+use crate::ledger::model::{Settings, State};
 use crate::ledger::outcomes::outcome::Reason;
 
 impl User {
@@ -19,12 +19,12 @@ impl User {
     }
 
     /// Counts the deliveries that are subject to the record limit.
-    pub fn records_count(&self, version: Version) -> usize {
-        self.buffer.len() + self.settled.len() + self.spreads.len() - self.uncounted(version)
+    pub fn records_count(&self) -> usize {
+        self.buffer.len() + self.settled.len() + self.spreads.len() - self.uncounted()
     }
 
-    fn uncounted(&self, version: Version) -> usize {
-        if !version.exempts_forever_records() { 0 } else { self.settled.forever_count().min(FOREVER_MAX) }
+    fn uncounted(&self) -> usize {
+        self.settled.forever_count().min(FOREVER_MAX)
     }
 
     /// Returns the limits of this user's replay buffer, which are higher after a merge.
@@ -40,7 +40,7 @@ impl User {
         }
         self.reserve_record(context)?;
         let (mut count_max, mut bytes_max) = (limits.deliveries_max + u64::from(mutant!(BufferOneTooMany)), limits.bytes_max);
-        if limits.overflow == Overflow::DropOldest && context.settings.version.merge_doubles_buffer() {
+        if limits.overflow == Overflow::DropOldest && context.settings.version.evicts_one_delivery_per_publish() {
             // A merge can leave the buffer over its limit. Evict only enough for this delivery, not the whole excess.
             (count_max, bytes_max) = (count_max.max(self.buffered_count()), bytes_max.max(self.buffered_bytes()));
         }
@@ -64,14 +64,14 @@ impl User {
     }
 
     pub(crate) fn reserve_record(&mut self, context: &Context<'_>) -> Result<(), ExceededLimit> {
-        let Settings { version, records_max, window_carry, .. } = *context.settings;
+        let Settings { records_max, window_carry, .. } = *context.settings;
         let records_max = records_max as usize;
-        if self.records_count(version) >= records_max {
+        if self.records_count() >= records_max {
             let others = self.buffer.len() + self.spreads.len();
-            let settled_max = (records_max + self.uncounted(version)).saturating_sub(others + 1);
+            let settled_max = (records_max + self.uncounted()).saturating_sub(others + 1);
             self.settled.make_room(settled_max, context.at, window_carry);
         }
-        if self.records_count(version) >= records_max { Err(ExceededLimit::Records) } else { Ok(()) }
+        if self.records_count() >= records_max { Err(ExceededLimit::Records) } else { Ok(()) }
     }
 
     /// Inserts a delivery that was already accepted. If it does not fit, it settles immediately as dropped.

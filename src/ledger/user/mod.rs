@@ -38,7 +38,3 @@ mod limits;
 pub(crate) use self::context::{Context, OutcomeSubject};
 pub(crate) use self::settle::Ending;
 pub(crate) use self::state::{User, delivery::Delivery, device::Device, settled::Settled, spread::Spread};
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::state::profile;

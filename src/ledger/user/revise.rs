@@ -30,8 +30,7 @@ impl User {
             return Some(PublishReply::Different { window, state });
         }
         // A revision does not change the delivery's times, including its `ttl`.
-        let ttl = if context.settings.version.revision_keeps_ttl() { before.ttl() } else { engagement.ttl };
-        let content = Content::of(&Engagement { ttl, ..engagement.clone() });
+        let content = Content::of(&Engagement { ttl: before.ttl(), ..engagement.clone() });
         // Per-device deliveries are counted through their spread, which a merge may have dropped. The old content may
         // therefore not be in the total.
         let bytes = self.buffered_bytes().saturating_sub(buffered_bytes(before)) + buffered_bytes(&content);

@@ -50,7 +50,7 @@ impl User {
             is_reported = true;
         }
         had_ended |= self.settled.of(id).next().is_some();
-        if had_ended && !is_reported && context.settings.version.reset_always_reports_outcome() {
+        if had_ended && !is_reported {
             // Readers of the outcome feed also need to learn that the earlier delivery no longer counts.
             context.report(
                 OutcomeKind::Withdrawn,

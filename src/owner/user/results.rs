@@ -10,7 +10,7 @@ use crate::interfaces::calls::CallError;
 use crate::interfaces::session::{AttachRefused, Attempt, Hold, Item};
 use crate::ledger::model::command::{By, Departure, Key, Visibility};
 use crate::ledger::model::ids::{ConnectionId, DeviceId};
-use crate::ledger::model::reply::{AckReply, AttachReply, Reply, RequestReply};
+use crate::ledger::model::reply::{AckReply, AttachReply, Reply};
 use crate::ledger::{Applied, Command};
 use crate::owner::work::StepOutput;
 use crate::owner::work::{AttachResponse, CommandResult, PostingDevice, ReplyTo};
@@ -193,12 +193,6 @@ impl User {
         match reply_to {
             // The edge keeps the request and resends it with the next attach, until it times out.
             ReplyTo::Attach { attempt, .. } | ReplyTo::Device { attempt, .. } | ReplyTo::Used(attempt) => self.reattach_if_current(attempt),
-            // No campaign can be requested until the upgrade is complete.
-            ReplyTo::Request(request) if error == ProposeError::TooNew => {
-                let mut output = StepOutput::default();
-                self.respond_to_request(&mut output, &request, RequestReply::Unavailable);
-                self.send_output(output);
-            }
             ReplyTo::Request(request) => self.reattach_if_current(request.attempt),
             ReplyTo::Call { answer: responder, .. } => {
                 let _ = responder.send(Err(error.into()));

@@ -127,7 +127,3 @@ fn parse_item(index: usize, item: &RawValue, window_length: Millis, link_schemes
     });
     Item { user: known_user, id: known_id, publish: publish.map_err(|error| error.under(&format!("items[{index}]"))) }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::BulkPublish as Many;

@@ -176,50 +176,6 @@ pub(crate) fn inherit_tuning(body: &[u8], spec: &mut CampaignSpec, stored: &Camp
     }
 }
 
-/// Completes a PUT with which an older client launches `draft`: one that differs from the draft only by leaving out
-/// fields that were added after 0.2.0. Returns the spec with those fields and their names, or `None` for any other PUT.
-pub(crate) fn complete_launch(body: &[u8], spec: &CampaignSpec, draft: &CampaignSpec) -> Option<(CampaignSpec, Vec<&'static str>)> {
-    fn keep<T: Clone + PartialEq>(fields: &Fields<'_>, name: &'static str, own: &mut T, stored: &T) -> Option<&'static str> {
-        let is_kept = fields.raw(name).is_none() && own != stored;
-        is_kept.then(|| own.clone_from(stored)).map(|()| name)
-    }
-    let fields = Fields::read(body, FIELDS).ok()?;
-    let engagement_fields = Fields::read(fields.raw("engagement")?.get().as_bytes(), ENGAGEMENT_FIELDS).ok()?;
-    let mut spec = spec.clone();
-    // The pattern names every option, so that a new one is not forgotten here.
-    let CampaignOptions {
-        name: _,
-        is_draft: _,
-        rollout: _,
-        trigger: _,
-        record: _,
-        variants,
-        goal,
-        remember,
-        personalize,
-        ignores_cap,
-        on_request,
-        is_manual,
-        is_for_visitors,
-        goal_tuning,
-    } = &mut spec.options;
-    keep(&fields, "goal", goal_tuning, &draft.options.goal_tuning);
-    let kept = [
-        keep(&fields, "variants", variants, &draft.options.variants),
-        keep(&fields, "goal", goal, &draft.options.goal),
-        keep(&fields, "remember", remember, &draft.options.remember),
-        keep(&fields, "personalize", personalize, &draft.options.personalize),
-        keep(&fields, "ignore_cap", ignores_cap, &draft.options.ignores_cap),
-        keep(&fields, "on_request", on_request, &draft.options.on_request),
-        keep(&fields, "automatic", is_manual, &draft.options.is_manual),
-        keep(&fields, "visitors", is_for_visitors, &draft.options.is_for_visitors),
-        keep(&engagement_fields, "show_on", &mut spec.engagement.show_on, &draft.engagement.show_on),
-    ];
-    spec.engagement.fingerprint = fingerprint(&spec.engagement, &serde_json::from_slice(&spec.engagement.payload.0).ok()?);
-    let kept: Vec<&str> = kept.into_iter().flatten().collect();
-    (!kept.is_empty() && spec.has_same_settings(&draft.launched())).then_some((spec, kept))
-}
-
 const AUDIENCES: &str = r#"must be "everyone", "listed", {"tags":{"plan":["pro","team"]}} or {"match":{"seats":{"$gt":5}}}"#;
 
 /// Parses `starts_at`. As in `not_before`, 0 means immediately.

@@ -63,7 +63,7 @@ pub(super) fn goal(goal: &RawValue) -> Result<Goal, BodyError> {
     })
 }
 
-/// Parses the `tuning` of a campaign's goal. The default is `None`, so that older nodes can read it.
+/// Parses the `tuning` of a campaign's goal. The default is stored as `None`.
 pub(super) fn tuning(campaign: &Fields<'_>) -> Result<Option<u32>, BodyError> {
     let Some(goal) = campaign.value("goal") else { return Ok(None) };
     let tuning = Fields::read(goal.get().as_bytes(), GOAL_FIELDS)?.integer("tuning", TUNING)?;

@@ -19,7 +19,3 @@ pub(crate) mod analytics;
 mod message_time;
 #[cfg(test)]
 mod tests;
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::bulk as many;

@@ -353,7 +353,3 @@ fn parse_payload(text: &str) -> Result<(Payload, Value), BodyError> {
     }
     Ok((Payload(Bytes::copy_from_slice(text.as_bytes())), meaning))
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::equivalent_form as in_other_words;

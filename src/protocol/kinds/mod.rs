@@ -209,7 +209,3 @@ pub(crate) fn read_with_schemes(payload: &Value, link_schemes: &[String]) -> Opt
     let faults: Vec<Fault> = faults.into();
     Some(view.filter(|_| faults.is_empty()).ok_or(faults))
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::BuiltInView as Drawn;

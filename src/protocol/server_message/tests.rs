@@ -91,9 +91,8 @@ fn welcome_keeps_ack_order() {
         heartbeat_ms: 25_000,
         max_in_flight: 16,
         acks: &acks,
-        dismissals: Some(&[]),
+        dismissals: &[],
         link_schemes: &["acme".to_owned()],
-        accepts_requests: true,
     };
     let value: Value = serde_json::from_str(&written(&ServerMessage::Welcome(welcome))).unwrap();
     let expected = json!({"type":"welcome","user":"ü\"1","device":"d1","connection":"ff-1","node":"n1","window":{"id":"w1a","opened_at":1,"closes_at":2},"server_time":1,

@@ -1,7 +1,7 @@
 //! Lists each user's latest answer to a campaign.
 //!
 //! Answers come from the response store. The outcome feed supplies what the store does not hold: users who finished a
-//! banner or tour without data, and all users of a shard that still runs older rules.
+//! banner or tour without data.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -119,11 +119,9 @@ impl Answers {
         };
         let shard = ShardId(self.shard);
         let query = ResponseQuery::Campaign { campaign: self.campaign.number, range: TimeRange::default(), after: scan.after.clone() };
-        let (answers, needs_feed) = match self.read.responses(shard, &query).await? {
-            ResponseReply::Page { responses, next } => (scan.take(responses, next), !self.is_store_complete),
-            ResponseReply::NoStore if scan.after.is_none() => (Vec::new(), true),
-            _ => return Err(ReadError),
-        };
+        let ResponseReply::Page { responses, next } = self.read.responses(shard, &query).await? else { return Err(ReadError) };
+        let answers = scan.take(responses, next);
+        let needs_feed = !self.is_store_complete;
         if needs_feed {
             scan.listed.extend(answers.iter().map(|(answer, _)| user_hash(&answer.user)));
         }

@@ -30,9 +30,9 @@ impl Campaigns {
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
             if self.owns_home() {
-                // The next check retries. An unavailable shard and an unfinished upgrade are reported elsewhere.
+                // The next check retries. An unavailable shard is reported elsewhere.
                 match self.archive_due(delay).await {
-                    Ok(()) | Err(CampaignError::Read(_) | CampaignError::Call(CallError::TooNew)) => {}
+                    Ok(()) | Err(CampaignError::Read(_)) => {}
                     Err(error) => warn!(%error, "failed to archive a campaign; retrying"),
                 }
             }
@@ -63,7 +63,7 @@ impl Campaigns {
     pub(super) async fn evict(&self, author: &str, mode: &mut Mode) -> Result<Option<EngagementId>, CampaignError> {
         let (all, storage) = (self.all().await?, self.storage().await?);
         let is_expendable = |CampaignView { campaign, totals }: &&CampaignView| {
-            campaign.state(now()) == CampaignState::Ended && totals.open == 0 && storage.responses_of(campaign) == Some(0)
+            campaign.state(now()) == CampaignState::Ended && totals.open == 0 && storage.responses_of(campaign) == 0
         };
         let oldest_first: Vec<&CampaignView> = all.iter().rev().filter(is_expendable).collect();
         let removal = |campaign: &Campaign| Command::DropCampaign { id: campaign.id().clone(), number: campaign.number };

@@ -6,9 +6,9 @@ use futures_util::future::{try_join, try_join_all};
 
 use super::{Campaigns, HOME};
 use crate::interfaces::ReadError;
-use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
+use crate::ledger::campaign::registry::{CampaignView, CatalogScope};
 use crate::ledger::model::ids::ShardId;
-use crate::ledger::reads::catalog::{CampaignCopy, CatalogScope};
+use crate::ledger::reads::catalog::CampaignCopy;
 use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 
 impl Campaigns {
@@ -32,11 +32,8 @@ impl Campaigns {
         let mut views: Vec<CampaignView> = Vec::new();
         loop {
             let after = views.last().map(|view| view.campaign.id().clone());
-            let page = match self.parts.read.targeting(HOME, &TargetingQuery::Definitions { scope, after }).await? {
-                TargetingReply::Definitions(page) => page,
-                TargetingReply::Unsupported => return self.unpaged(HOME, scope).await,
-                _ => return Err(ReadError),
-            };
+            let reply = self.parts.read.targeting(HOME, &TargetingQuery::Definitions { scope, after }).await?;
+            let TargetingReply::Definitions(page) = reply else { return Err(ReadError) };
             views.extend(page.views);
             if !page.has_more {
                 return Ok(views);
@@ -48,18 +45,8 @@ impl Campaigns {
     pub(super) async fn copies(&self, shard: ShardId, scope: CatalogScope) -> Result<Vec<CampaignCopy>, ReadError> {
         match self.parts.read.targeting(shard, &TargetingQuery::Copies(scope)).await? {
             TargetingReply::Copies(copies) => Ok(copies),
-            TargetingReply::Unsupported => {
-                Ok(self.unpaged(shard, scope).await?.iter().map(|view| CampaignCopy::of(&view.campaign, &view.totals)).collect())
-            }
             _ => Err(ReadError),
         }
-    }
-
-    /// Lists the campaigns of an older owner, whose rules keep them within one message.
-    async fn unpaged(&self, shard: ShardId, scope: CatalogScope) -> Result<Vec<CampaignView>, ReadError> {
-        let mut views = self.parts.read.campaigns(shard, &CampaignFilter::All).await?;
-        views.retain(|view| scope.includes(&view.campaign));
-        Ok(views)
     }
 }
 

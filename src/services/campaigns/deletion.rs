@@ -71,22 +71,20 @@ impl Campaigns {
         let targets = self.merge_targets(std::slice::from_ref(deletion)).await?.into_iter().map(|(_, target)| target);
         let mut former = BTreeSet::new();
         for user in Vec::from_iter(targets.chain([key.user.clone()])) {
-            let (user, merged_ids) = self.follow_redirects(user).await?;
+            let user = self.follow_redirects(user).await?;
             let shard = self.parts.read.shard_of(&user);
-            match self.parts.read.targeting(shard, &TargetingQuery::FormerKeys { user, key: key.clone() }).await? {
-                TargetingReply::FormerKeys(keys) => former.extend(keys),
-                TargetingReply::Unsupported => former.extend(merged_ids.into_iter().map(|user| ResponseKey { user, ..key.clone() })),
-                _ => return Err(ReadError),
-            }
+            let reply = self.parts.read.targeting(shard, &TargetingQuery::FormerKeys { user, key: key.clone() }).await?;
+            let TargetingReply::FormerKeys(keys) = reply else { return Err(ReadError) };
+            former.extend(keys);
         }
         Ok(former)
     }
 
-    /// Returns the user's current ID, and the IDs that were merged into it.
-    async fn follow_redirects(&self, mut user: UserId) -> Result<(UserId, Vec<UserId>), ReadError> {
+    /// Returns the user's current ID.
+    async fn follow_redirects(&self, mut user: UserId) -> Result<UserId, ReadError> {
         for _ in 0..MERGE_STEPS_MAX {
-            let state = self.parts.read.export(&user, 0).await?.and_then(|page| page.state).unwrap_or_default();
-            let Some(target) = state.merged_into else { return Ok((user, state.merged_ids)) };
+            let state = self.parts.read.export(&user, 0).await?.state.unwrap_or_default();
+            let Some(target) = state.merged_into else { return Ok(user) };
             user = target;
         }
         Err(ReadError)
@@ -102,11 +100,7 @@ impl Campaigns {
         }
         let query = TargetingQuery::MergeTargets(old.iter().map(|deletion| deletion.key.user.clone()).collect());
         for reply in try_join_all(self.shards().map(|shard| self.parts.read.targeting(shard, &query))).await? {
-            let targets = match reply {
-                TargetingReply::MergeTargets(targets) => targets,
-                TargetingReply::Unsupported => continue,
-                _ => return Err(ReadError),
-            };
+            let TargetingReply::MergeTargets(targets) = reply else { return Err(ReadError) };
             for (deletion, targets) in old.iter().zip(targets) {
                 found.extend(targets.into_iter().map(|target| (*deletion, target)));
             }

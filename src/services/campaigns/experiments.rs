@@ -7,7 +7,6 @@ use futures_util::{Stream, stream};
 
 use super::{CampaignError, Campaigns};
 use crate::interfaces::ReadError;
-use crate::interfaces::calls::CallError;
 use crate::ledger::campaign::Campaign;
 use crate::ledger::campaign::experiment::ArmCounts;
 use crate::ledger::model::ids::ShardId;
@@ -29,10 +28,10 @@ impl Campaigns {
         Ok(campaign.is_experiment() && self.arms(campaign).await?.iter().any(|arm| arm.assigned > 0))
     }
 
-    /// Counts the merged users who had two different variants. Returns `None` while an owner is too old to count them.
-    pub(crate) async fn crossed(&self, campaign: &Campaign) -> Result<Option<i64>, ReadError> {
+    /// Counts the merged users who had two different variants.
+    pub(crate) async fn crossed(&self, campaign: &Campaign) -> Result<i64, ReadError> {
         let replies = self.ask_all(TargetingQuery::Crossed(campaign.number)).await?;
-        Ok(replies.into_iter().map(|reply| if let TargetingReply::Crossed(count) = reply { Some(count) } else { None }).sum())
+        replies.into_iter().map(|reply| if let TargetingReply::Crossed(count) = reply { Ok(count) } else { Err(ReadError) }).sum()
     }
 
     /// Streams the assignments in pages. The stream fails if the campaign is archived or deleted meanwhile.
@@ -40,8 +39,8 @@ impl Campaigns {
         &self,
         campaign: &Campaign,
     ) -> Result<impl Stream<Item = Result<Vec<AssignmentRow>, ReadError>> + use<>, CampaignError> {
-        // The same owners cannot list assignments, and the caller should learn that before the first page.
-        self.crossed(campaign).await?.ok_or(CallError::TooNew)?;
+        // The caller should learn of an unavailable shard before the first page.
+        self.crossed(campaign).await?;
         let number = campaign.number;
         Ok(stream::try_unfold((Arc::clone(&self.parts.read), 0, None), move |(read, shard, after)| async move {
             if shard == read.shard_count() {

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use super::{CampaignError, Campaigns, HOME};
 use crate::interfaces::ReadError;
-use crate::interfaces::calls::CallError;
 use crate::ledger::Command;
 use crate::ledger::campaign::Campaign;
 use crate::ledger::campaign::revisions::{HistoryQuery, HistoryReply, REVISIONS_MAX, REVISIONS_PER_REPLY, Revision};
@@ -29,11 +28,8 @@ impl Campaigns {
         let mut revisions: Vec<Arc<Revision>> = Vec::new();
         loop {
             let before = revisions.last().map_or(campaign.revision + 1, |oldest| oldest.revision);
-            let page = match self.history(HistoryQuery::Revisions { campaign: campaign.number, before }).await? {
-                Some(HistoryReply::Revisions(page)) => page,
-                Some(_) => return Err(ReadError),
-                None => Vec::new(),
-            };
+            let reply = self.history(HistoryQuery::Revisions { campaign: campaign.number, before }).await?;
+            let HistoryReply::Revisions(page) = reply else { return Err(ReadError) };
             let is_last = page.len() < REVISIONS_PER_REPLY;
             revisions.extend(page);
             if is_last {
@@ -52,11 +48,8 @@ impl Campaigns {
     /// # Errors
     /// [`ReadError`].
     pub async fn layouts(&self, campaign: &Campaign) -> Result<Layouts, ReadError> {
-        let mut layouts = match self.history(HistoryQuery::Layouts(campaign.number)).await? {
-            Some(HistoryReply::Layouts(layouts)) => Arc::unwrap_or_clone(layouts),
-            Some(_) => return Err(ReadError),
-            None => Layouts::default(),
-        };
+        let HistoryReply::Layouts(layouts) = self.history(HistoryQuery::Layouts(campaign.number)).await? else { return Err(ReadError) };
+        let mut layouts = Arc::unwrap_or_clone(layouts);
         layouts.record_current(campaign);
         Ok(layouts)
     }
@@ -74,17 +67,14 @@ impl Campaigns {
         let Mode::DryRun(commands) = mode else { return Ok(self.parts.users.call_shard(HOME, command).await?.reply) };
         commands.push(command);
         match self.history(HistoryQuery::DryRun(commands.clone())).await? {
-            Some(HistoryReply::DryRun(reply)) => Ok(*reply),
-            Some(_) => Err(ReadError.into()),
-            None => Err(CallError::TooNew.into()),
+            HistoryReply::DryRun(reply) => Ok(*reply),
+            _ => Err(ReadError.into()),
         }
     }
 
-    /// Returns `None` if the owner of shard 0 is too old to have a history.
-    async fn history(&self, query: HistoryQuery) -> Result<Option<HistoryReply>, ReadError> {
+    async fn history(&self, query: HistoryQuery) -> Result<HistoryReply, ReadError> {
         match self.parts.read.targeting(HOME, &TargetingQuery::History(query)).await? {
-            TargetingReply::History(reply) => Ok(Some(reply)),
-            TargetingReply::Unsupported => Ok(None),
+            TargetingReply::History(reply) => Ok(reply),
             _ => Err(ReadError),
         }
     }

@@ -1,5 +1,4 @@
-//! Launches a draft by saving its stored settings without the flag. Nodes of earlier releases support such an edit, so
-//! this also works during an upgrade.
+//! Launches a draft by saving its stored settings without the flag.
 
 use rand::RngExt as _;
 
@@ -25,19 +24,17 @@ impl Campaigns {
             if !precondition.holds(Some(&campaign)) {
                 return Err(CampaignError::PreconditionFailed);
             }
-            let edit = |precondition| {
-                let spec = campaign.spec().launched();
-                Change::Edit(Box::new(Edit { id: rng().random(), spec, author: author.to_owned(), precondition, is_replacement: false }))
+            let edit = Edit {
+                id: rng().random(),
+                spec: campaign.spec().launched(),
+                author: author.to_owned(),
+                precondition: Precondition::Unchanged(vec![(campaign.number, campaign.revision)]),
+                is_replacement: false,
             };
-            let result = match self.change(id, edit(Precondition::Unchanged(vec![(campaign.number, campaign.revision)]))).await {
-                Err(CampaignError::PreconditionFailed) => continue,
-                // A cluster with a node of 0.2.0 has no preconditions, and cannot detect a concurrent edit.
-                Err(CampaignError::Call(CallError::TooNew)) if *precondition == Precondition::None => {
-                    self.change(id, edit(Precondition::None)).await
-                }
-                result => result,
-            };
-            return result.map(|(_, view)| view);
+            match self.change(id, Change::Edit(Box::new(edit))).await {
+                Err(CampaignError::PreconditionFailed) => {}
+                result => return result.map(|(_, view)| view),
+            }
         }
         Err(CallError::Overloaded.into())
     }

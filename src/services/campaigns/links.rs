@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{Campaigns, HOME};
+use super::Campaigns;
 use crate::interfaces::ReadError;
 use crate::ledger::campaign::Campaign;
 use crate::ledger::reads::link::{LinkQuery, LinkState};
@@ -23,12 +23,6 @@ pub(crate) enum LinkError {
 }
 
 impl Campaigns {
-    /// Returns whether every member accepts short links. A shard switches its rules only once all members support them.
-    pub(crate) async fn accepts_short_links(&self) -> Result<bool, ReadError> {
-        let reply = self.parts.read.targeting(HOME, &TargetingQuery::RuleVersion).await?;
-        Ok(matches!(reply, TargetingReply::RuleVersion(version) if version.has_short_links()))
-    }
-
     /// Returns the running campaign that a link opens.
     pub(crate) async fn of_link(&self, mut link: LinkQuery) -> Result<Arc<Campaign>, LinkError> {
         for _ in 0..IDS_MAX {

@@ -14,11 +14,11 @@ use super::catalog::add_totals;
 use super::storage::{Level, Reported};
 use super::{Campaigns, HOME, now};
 use crate::ledger::Command;
-use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
+use crate::ledger::campaign::registry::{CampaignFilter, CampaignView, CatalogScope};
 use crate::ledger::campaign::{CampaignEnd, CampaignState, Change};
 use crate::ledger::model::ids::{EngagementId, ShardId};
 use crate::ledger::model::time::Millis;
-use crate::ledger::reads::catalog::{CampaignCopy, CatalogScope};
+use crate::ledger::reads::catalog::CampaignCopy;
 use crate::telemetry::names;
 use crate::util::clock;
 

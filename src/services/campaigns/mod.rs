@@ -55,7 +55,6 @@ use crate::ledger::campaign::{Campaign, CampaignReply, Change, Fixed};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::reply::{ListReply, Reply};
 use crate::ledger::model::time::{LedgerTime, Millis};
-use crate::ledger::responses::layouts::{LAYOUT_CHANGES_MAX, LAYOUTS_MAX};
 use crate::telemetry::names;
 use crate::util::clock;
 
@@ -98,10 +97,6 @@ pub enum CampaignError {
         "the campaign was created, edited or deleted since you read it; hint: get its definition again, and repeat your change on that"
     )]
     PreconditionFailed,
-    #[error(
-        "a campaign may have {LAYOUTS_MAX} layouts of its questions, choices, scales and buttons, and change layout {LAYOUT_CHANGES_MAX} times; hint: finish the upgrade, which removes this limit"
-    )]
-    TooManyLayouts,
     #[error("the audience of an unfinished campaign tests this campaign's history, which archiving removes")]
     InUse,
     #[error("`winner` must be the ID of a variant of a launched campaign, and not the control; hint: if the control won, end the campaign")]
@@ -248,10 +243,9 @@ impl Campaigns {
             CampaignReply::Ended => CampaignError::Ended,
             CampaignReply::Fixed(fixed) => CampaignError::Fixed(fixed),
             CampaignReply::Full => CampaignError::Full,
-            CampaignReply::TooLarge => CampaignError::TooLarge,
+            CampaignReply::TooLarge | CampaignReply::TooManyLayouts => CampaignError::TooLarge,
             CampaignReply::Late => CampaignError::Late,
             CampaignReply::PreconditionFailed => CampaignError::PreconditionFailed,
-            CampaignReply::TooManyLayouts => CampaignError::TooManyLayouts,
             CampaignReply::InUse => CampaignError::InUse,
             CampaignReply::InvalidWinner => CampaignError::InvalidWinner,
             // A concurrent request took the free slot.
@@ -333,15 +327,5 @@ fn map_partial_failure(error: CallError) -> CallError {
         CallError::Unavailable | CallError::Unknown | CallError::Overloaded => CallError::Unknown,
         // This error names the remedy and does not imply that nothing changed.
         CallError::TooNew => CallError::TooNew,
-    }
-}
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::PutOutcome as Was;
-#[doc(hidden)]
-impl Campaigns {
-    pub async fn tend(self: Arc<Self>) {
-        self.run_maintenance().await
     }
 }

@@ -23,7 +23,7 @@ impl Campaigns {
     /// Starts to read the selected responses.
     ///
     /// # Errors
-    /// [`CampaignError`] if a shard is unavailable or cannot be upgraded yet.
+    /// [`CampaignError`] if a shard is unavailable.
     pub async fn responses(&self, selection: Selection) -> Result<Responses, CampaignError> {
         let shards = self.shards_to_scan(selection.campaign).await?.into_iter().map(|(shard, _)| shard).collect();
         Ok(Responses { read: Arc::clone(&self.parts.read), selection, shards, after: None })
@@ -50,8 +50,7 @@ impl Responses {
             }
             self.after = next;
             let mut matcher = filter.as_ref().map(|filter| Matcher::new(filter, map));
-            // An owner of an earlier release also returns unchanged records.
-            responses.retain(|Response { record, .. }| record.data.is_some() && record.is_changed_since(*changed_since));
+            responses.retain(|Response { record, .. }| record.data.is_some());
             responses.retain(|Response { record, .. }| matcher.as_mut().is_none_or(|matcher| matcher.matches(record)));
             if !responses.is_empty() {
                 return Ok(Some(responses));

@@ -95,18 +95,16 @@ impl Campaigns {
         }
     }
 
-    /// Returns the time before which retention has deleted responses. It is 0 while shard 0 has an older owner.
+    /// Returns the time before which retention has deleted responses.
     pub(crate) async fn expired_before(&self) -> Result<LedgerTime, ReadError> {
         match self.parts.read.targeting(HOME, &TargetingQuery::ExpiredBefore).await? {
             TargetingReply::ExpiredBefore(cutoff) => Ok(cutoff),
-            TargetingReply::Unsupported => Ok(LedgerTime(0)),
             _ => Err(ReadError),
         }
     }
 
     /// Returns how many responses are older than `period`, and would be deleted.
     pub(crate) async fn count_expired(&self, period: Millis) -> Result<usize, CampaignError> {
-        self.upgraded_usage().await?;
         let (cutoff, mut count) = (Retention::new(period).cutoff(wall_time()), 0);
         for shard in self.shards() {
             let add = async |count, page: Vec<Response>| Ok(count + page.iter().filter(|response| response.record.data.is_some()).count());

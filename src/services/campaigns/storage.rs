@@ -13,7 +13,6 @@ use crate::ledger::campaign::Campaign;
 use crate::ledger::campaign::registry::CatalogScope;
 use crate::ledger::capacity::Capacity;
 use crate::ledger::model::ids::ShardId;
-use crate::ledger::model::version::Version;
 use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::ledger::responses::query::{CampaignUsage, ResponseQuery, ResponseReply, StoreUsage};
 use crate::telemetry::names;
@@ -26,8 +25,8 @@ const STORE_LIMIT: &str = "responses.max_bytes";
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[cfg_attr(test, derive(Default))]
 pub struct Storage {
-    /// Indexed by shard, with the campaigns sorted by number. `None` for a shard that runs older rules and has no store.
-    shards: Vec<Option<StoreUsage>>,
+    /// Indexed by shard, with the campaigns sorted by number.
+    shards: Vec<StoreUsage>,
     /// Indexed by shard: whether it keeps surveys from visitors.
     blocks_visitors: Vec<bool>,
     pub max_bytes: u64,
@@ -75,24 +74,24 @@ impl Storage {
     /// Returns the size of all responses.
     #[must_use]
     pub fn bytes(&self) -> u64 {
-        self.shards.iter().flatten().map(|usage| usage.bytes).sum()
+        self.shards.iter().map(|usage| usage.bytes).sum()
     }
 
     /// Returns whether campaigns that collect responses are blocked.
     #[must_use]
     pub fn is_full(&self) -> bool {
-        self.shards.iter().flatten().any(|usage| usage.is_full)
+        self.shards.iter().any(|usage| usage.is_full)
     }
 
     /// Returns the number of stored campaigns, including deleted ones.
     pub(crate) fn campaign_count(&self) -> usize {
-        self.shards.iter().flatten().next().map_or(0, |usage| usage.campaigns.len())
+        self.shards.first().map_or(0, |usage| usage.campaigns.len())
     }
 
-    /// Returns the number of responses to a campaign, or `None` until all shards have a store.
+    /// Returns the number of responses to a campaign.
     #[must_use]
-    pub fn responses_of(&self, campaign: &Campaign) -> Option<u64> {
-        self.shards.iter().all(Option::is_some).then(|| self.usage_of(campaign).map(|usage| usage.responses).sum())
+    pub fn responses_of(&self, campaign: &Campaign) -> u64 {
+        self.usage_of(campaign).map(|usage| usage.responses).sum()
     }
 
     /// Returns the number of users who are marked as having finished the campaign elsewhere.
@@ -120,7 +119,7 @@ impl Storage {
 
     fn usage_of(&self, campaign: &Campaign) -> impl Iterator<Item = &CampaignUsage> {
         let number = campaign.number;
-        self.shards.iter().flatten().filter_map(move |StoreUsage { campaigns, .. }| {
+        self.shards.iter().filter_map(move |StoreUsage { campaigns, .. }| {
             campaigns.binary_search_by_key(&number, |usage| usage.campaign).ok().map(|index| &campaigns[index])
         })
     }
@@ -170,44 +169,27 @@ impl Campaigns {
             TargetingReply::CapacityWithImports { capacity, blocks_visitors, imported } => {
                 Ok(LedgerUsage { capacity, blocks_visitors, imported })
             }
-            TargetingReply::Unsupported => Ok(LedgerUsage::default()),
             _ => Err(ReadError),
         }
     }
 
     /// Returns a shard's usage, and whether it blocks the responses of visitors.
-    async fn usage(&self, shard: ShardId, query: ResponseQuery) -> Result<(Option<StoreUsage>, bool), ReadError> {
+    async fn usage(&self, shard: ShardId, query: ResponseQuery) -> Result<(StoreUsage, bool), ReadError> {
         let reply = self.parts.read.responses(shard, &query).await?;
         let blocks_visitors = matches!(reply, ResponseReply::UsageWithoutVisitors(_));
         match reply {
             ResponseReply::Usage(mut usage) | ResponseReply::UsageWithoutVisitors(mut usage) => {
                 usage.campaigns.sort_unstable_by_key(|usage| usage.campaign);
-                Ok((Some(usage), blocks_visitors))
+                Ok((usage, blocks_visitors))
             }
-            ResponseReply::NoStore => Ok((None, false)),
             _ => Err(ReadError),
         }
     }
 
-    /// Returns each shard's usage, after upgrading the shards that have no store yet.
-    pub(super) async fn upgraded_usage(&self) -> Result<Vec<StoreUsage>, CampaignError> {
-        let usage = |shard: ShardId| async move {
-            if let (Some(usage), _) = self.usage(shard, ResponseQuery::Usage).await? {
-                return Ok(usage);
-            }
-            // Any command that needs the new rules makes the shard upgrade.
-            self.parts.users.call_shard(shard, Command::ResponseStore { is_full: false }).await?;
-            self.usage(shard, ResponseQuery::Usage).await?.0.ok_or(CampaignError::Read(ReadError))
-        };
-        try_join_all(self.shards().map(usage)).await
-    }
-
     /// Returns the shards to scan for a campaign's records, each with their digest.
     pub(super) async fn shards_to_scan(&self, campaign: u64) -> Result<Vec<(ShardId, u64)>, CampaignError> {
-        let usage = self.upgraded_usage().await?;
-        // Older owners reject some queries. That error should not depend on which shards happen to have responses.
-        let if_empty = (self.parts.read.common_version() < Version::TOPICS).then_some(0);
-        Ok(self.shards().zip(usage).filter_map(|(shard, usage)| Some((shard, usage.digest_of(campaign).or(if_empty)?))).collect())
+        let usage = try_join_all(self.shards().map(|shard| self.usage(shard, ResponseQuery::Usage))).await?;
+        Ok(self.shards().zip(usage).filter_map(|(shard, (usage, _))| Some((shard, usage.digest_of(campaign)?))).collect())
     }
 
     /// Blocks or unblocks the shards according to the store's size, and reports the size.
@@ -230,7 +212,7 @@ impl Campaigns {
                 ),
             }
         }
-        let outdated = self.shards().zip(&storage.shards).filter(|(_, usage)| usage.as_ref().is_some_and(|usage| usage.is_full != is_full));
+        let outdated = self.shards().zip(&storage.shards).filter(|(_, usage)| usage.is_full != is_full);
         join_all(outdated.map(|(shard, _)| self.parts.users.call_shard(shard, Command::ResponseStore { is_full }))).await;
         // Anyone can create visitors, so the second half of the store is reserved for users.
         let is_blocked = bytes >= max_bytes / 2;

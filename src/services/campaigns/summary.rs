@@ -7,7 +7,6 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 
 use super::{CampaignError, Campaigns};
 use crate::interfaces::ReadError;
-use crate::interfaces::calls::CallError;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::responses::Response;
@@ -160,16 +159,8 @@ impl Campaigns {
                 Some(topics) => ResponseQuery::TopicTally { spec: part(), changed_since, topics, after: after.clone() },
                 None => ResponseQuery::Tally { spec: part(), changed_since, after: after.clone() },
             };
-            let mut reply = self.parts.read.responses(shard, &query).await?;
-            if reply == ResponseReply::NoStore && changed_since.is_none() && spec.map.topics.is_none() {
-                // This owner counts by older rules. Its upgrade will change the counts, but not the digest.
-                is_cacheable = false;
-                reply = self.parts.read.responses(shard, &ResponseQuery::Summary { spec: part(), after }).await?;
-            }
-            let (mut tally, now, next) = match reply {
-                ResponseReply::Tally { tally, digest, next } => (tally, digest, next),
-                ResponseReply::NoStore => return Err(CallError::TooNew.into()),
-                _ => return Err(ReadError.into()),
+            let ResponseReply::Tally { mut tally, digest: now, next } = self.parts.read.responses(shard, &query).await? else {
+                return Err(ReadError.into());
             };
             filter.trim(&mut tally);
             filter.add_within_limits(&mut total, spec, &tally)?;

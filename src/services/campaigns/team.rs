@@ -77,8 +77,6 @@ impl Campaigns {
     async fn team_settings_of(&self, shard: ShardId) -> Result<Arc<TeamSettings>, ReadError> {
         match self.parts.read.targeting(shard, &TargetingQuery::TeamSettings).await? {
             TargetingReply::TeamSettings(settings) => Ok(settings),
-            // Nothing can be saved while an older node owns a shard.
-            TargetingReply::Unsupported => Ok(Arc::default()),
             _ => Err(ReadError),
         }
     }

@@ -1,6 +1,5 @@
 //! Reads for links and visitors. Anyone can cause them, so each node caches their results.
 
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -8,12 +7,11 @@ use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, Shared};
 use tokio::sync::OnceCell;
 
-use super::{CampaignError, Campaigns, HOME, now};
+use super::{Campaigns, HOME, now};
 use crate::interfaces::{Read, ReadError};
 use crate::ledger::campaign::registry::CampaignFilter;
 use crate::ledger::campaign::{Campaign, CampaignState};
-use crate::ledger::model::ids::{EngagementId, ShardId};
-use crate::ledger::model::version::Version;
+use crate::ledger::model::ids::EngagementId;
 use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::util::clock;
 
@@ -41,8 +39,6 @@ type SharedRead = Shared<BoxFuture<'static, List>>;
 pub(super) struct VisitorCache {
     /// The latest read of the list, and when it began.
     list: Mutex<Option<(SharedRead, Instant)>>,
-    /// Every shard has had rules with links and visitors. A rule version never decreases.
-    has_rules: AtomicBool,
 }
 
 impl VisitorCache {
@@ -71,28 +67,11 @@ impl VisitorCache {
 async fn read_list(read: Arc<dyn Read>) -> List {
     match read.targeting(HOME, &TargetingQuery::ForVisitors).await? {
         TargetingReply::ForVisitors(campaigns) => Ok(campaigns.into_iter().map(|brief| Listed { brief, whole: OnceCell::new() }).collect()),
-        // No campaign is for visitors while an older node owns a shard.
-        TargetingReply::Unsupported => Ok(Vec::new().into()),
         _ => Err(ReadError),
     }
 }
 
 impl Campaigns {
-    /// Switches every shard to rules with links and visitors, which fails until all members support them. No token for
-    /// them may be issued before.
-    pub(crate) async fn require_request_rules(&self) -> Result<(), CampaignError> {
-        if self.visitors.has_rules.load(Ordering::Relaxed) {
-            return Ok(());
-        }
-        let replies = self.ask_all(TargetingQuery::RuleVersion).await?;
-        let is_switched = |reply: &TargetingReply| matches!(reply, TargetingReply::RuleVersion(version) if *version >= Version::REQUESTS);
-        let behind: Vec<ShardId> = self.shards().zip(&replies).filter(|(_, reply)| !is_switched(reply)).map(|(shard, _)| shard).collect();
-        // Copying the default settings changes nothing, but needs the same rule version.
-        self.copy_team_settings(&Arc::default(), behind.into_iter()).await?;
-        self.visitors.has_rules.store(true, Ordering::Relaxed);
-        Ok(())
-    }
-
     /// Returns whether a campaign for visitors is running.
     pub(crate) async fn is_any_for_visitors(&self) -> Result<bool, ReadError> {
         let campaigns = self.visitors.list(&self.parts.read).await?;

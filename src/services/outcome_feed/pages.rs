@@ -288,7 +288,3 @@ async fn is_known(read: &dyn Read, shard: ShardId, position: u64) -> Result<bool
         Err(CursorExpired { oldest }) => oldest == position,
     })
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::READ_DELAY as GATHER;

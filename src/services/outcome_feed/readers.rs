@@ -102,7 +102,3 @@ fn status_of(states: &[FeedState], name: &ReaderName) -> ReaderStatus {
     }
     ReaderStatus { cursor: Cursor::new(ShardId(0), positions), behind, said_at: stored_at, held_percent }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::store_position as note;

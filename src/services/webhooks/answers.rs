@@ -15,7 +15,6 @@ use crate::ledger::model::ids::EngagementId;
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::ledger::responses::filter::ANSWER_PREFIX;
-use crate::ledger::responses::layouts::Layouts;
 use crate::ledger::responses::question_map::{Origin, QuestionMap};
 use crate::ledger::responses::summary::BY_LANGUAGE;
 use crate::protocol::kinds::PAGE_ANSWER;
@@ -92,11 +91,9 @@ impl AnswerReader {
 
 async fn load_campaign(read: &dyn Read, id: EngagementId) -> Result<Option<(Arc<Campaign>, QuestionMap)>, ReadError> {
     let Some(view) = read.campaigns(WEBHOOK_SHARD, &CampaignFilter::Whole(id)).await?.pop() else { return Ok(None) };
-    let mut layouts = match read.targeting(WEBHOOK_SHARD, &TargetingQuery::History(HistoryQuery::Layouts(view.campaign.number))).await? {
-        TargetingReply::History(HistoryReply::Layouts(layouts)) => Arc::unwrap_or_clone(layouts),
-        TargetingReply::Unsupported => Layouts::default(),
-        _ => return Err(ReadError),
-    };
+    let reply = read.targeting(WEBHOOK_SHARD, &TargetingQuery::History(HistoryQuery::Layouts(view.campaign.number))).await?;
+    let TargetingReply::History(HistoryReply::Layouts(layouts)) = reply else { return Err(ReadError) };
+    let mut layouts = Arc::unwrap_or_clone(layouts);
     layouts.record_spec(view.campaign.spec(), view.campaign.content_revision, view.campaign.created_at);
     Ok(Some((view.campaign, layouts.pair().0)))
 }

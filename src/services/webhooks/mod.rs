@@ -37,9 +37,8 @@ use crate::config::Secret;
 use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::owners::Owners;
 use crate::interfaces::{Read, ReadError};
-use crate::ledger::campaign::Change;
 use crate::ledger::model::engagement::Payload;
-use crate::ledger::model::ids::{EngagementId, NoteName, ReaderName, ShardId, UserId};
+use crate::ledger::model::ids::{NoteName, ReaderName, ShardId};
 use crate::ledger::model::view::FeedState;
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::storage::notes::{Note, NoteReply};
@@ -318,21 +317,7 @@ impl Hooks {
                 return Err(HookError::Forbidden { field: "url", must });
             }
         }
-        self.parts.post.check(&spec.url).map_err(|must| HookError::Bad { field: "url", must })?;
-        if spec.custom_partial_after().is_some() {
-            // An older node would remove the field. Like the command below, this one changes nothing, but it needs
-            // rules 9.
-            let id = EngagementId::parse("webhook").expect("the ID is valid");
-            let change = Change::Archive { if_unchanged: Some((u64::MAX, u64::MAX)) };
-            self.parts.users.call_shard(WEBHOOK_SHARD, Command::ChangeCampaign { id, change }).await?;
-        } else if spec.format.is_some() || spec.condition.is_some() {
-            // An older sender would ignore both fields, and writing a note never upgrades the rules. This command changes
-            // nothing but needs rules 8, so it either upgrades the shard or fails with `TooNew`.
-            let mut ids = (0..u32::MAX).filter_map(|number| UserId::parse(&format!("{PREFIX}{number}")).ok());
-            let user = ids.find(|user| self.parts.read.shard_of(user) == WEBHOOK_SHARD).expect("IDs are spread over all shards");
-            self.parts.users.call(Command::WithdrawPicker { user }).await?;
-        }
-        Ok(())
+        self.parts.post.check(&spec.url).map_err(|must| HookError::Bad { field: "url", must })
     }
 
     /// Registers a new webhook's reader at the end of the feed and returns that cursor.
@@ -649,14 +634,4 @@ impl ReaderMonitor {
 
 fn reset_gauge(name: &ReaderName) {
     gauge!(names::OUTCOME_READER_HELD_PERCENT, "reader" => name.to_string()).set(0.0);
-}
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::{TestResult as Tried, WebhookSpec as Wanted};
-#[doc(hidden)]
-impl Hooks {
-    pub async fn tend(self: Arc<Self>) {
-        self.run_maintenance().await
-    }
 }

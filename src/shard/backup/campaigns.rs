@@ -6,10 +6,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use crate::ledger::Ledger;
 use crate::ledger::campaign::Campaign;
 use crate::ledger::campaign::registry::CampaignFilter;
 use crate::ledger::model::ids::EngagementId;
-use crate::ledger::{Command, Ledger};
 
 /// A campaign's number and edition. The higher rank is the newer copy.
 type Rank = (u64, u64);
@@ -37,7 +37,7 @@ impl NewestCampaigns {
     }
 
     /// Returns, for each shard in order, the commands that bring it up to date.
-    pub fn commands(&self) -> impl Iterator<Item = Vec<Command>> {
+    pub fn missing(&self) -> impl Iterator<Item = Vec<Arc<Campaign>>> {
         // Shard 0 has removed a campaign if it lacks it but has a later one. The cluster removes the other copies.
         let first = self.ranks.first();
         let last_number = first.into_iter().flat_map(BTreeMap::values).map(|(number, _)| *number).max().unwrap_or(0);
@@ -45,7 +45,7 @@ impl NewestCampaigns {
             move |campaign: &Campaign| campaign.number > last_number || first.is_some_and(|first| first.contains_key(campaign.id()));
         self.ranks.iter().map(move |ranks| {
             let newer = self.newest.values().filter(|campaign| is_current(campaign) && ranks.get(campaign.id()) != Some(&rank(campaign)));
-            newer.map(|campaign| Command::CopyCampaign(Arc::clone(campaign))).collect()
+            newer.cloned().collect()
         })
     }
 }

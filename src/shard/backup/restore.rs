@@ -12,6 +12,7 @@ use tokio::sync::watch;
 
 use super::campaigns::NewestCampaigns;
 use super::file::{BackupHeader, BackupReader, FileError};
+use crate::ledger::campaign::Campaign;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{NoteName, ShardId};
 use crate::ledger::storage::snapshot::View;
@@ -201,8 +202,8 @@ pub(crate) fn restore_and_inspect(
         }
     };
     let summary = read_shards(input, Some(node.shard_count), || spilling_ledger(node.data_dir).rebuild(), take, done)?;
-    for (commands, shard) in campaigns.commands().zip(0..).filter(|(commands, _)| !commands.is_empty()) {
-        apply(&unfinished, ShardId(shard), commands)?;
+    for (missing, shard) in campaigns.missing().zip(0..).filter(|(missing, _)| !missing.is_empty()) {
+        copy_campaigns(&unfinished, ShardId(shard), missing)?;
     }
     // Publish all snapshots atomically. A node that found only some would treat the other shards as empty.
     let moved = std::fs::rename(&unfinished, &snapshots).and_then(|()| files::sync_folder(&snapshots.join("0")));
@@ -283,14 +284,14 @@ fn save(folder: &Path, shard: ShardId, view: &View, node: &NewNode<'_>) -> Resul
     store.save(&meta, view.chunks()).map(drop).map_err(failed("writing", &store.path()))
 }
 
-/// Applies commands to a shard that [`save`] has stored.
-fn apply(folder: &Path, shard: ShardId, mut commands: Vec<Command>) -> Result<(), ShardError> {
+/// Copies campaigns to a shard that [`save`] has stored.
+fn copy_campaigns(folder: &Path, shard: ShardId, campaigns: Vec<Arc<Campaign>>) -> Result<(), ShardError> {
     let (folder, ledger) = (folder.join(shard.0.to_string()), Arc::new(spilling_ledger(folder)));
     let (store, meta) = SnapshotStore::open(shard, &folder, ledger.as_ref())?;
     let store = store.with_responses(Arc::clone(&ledger), Arc::new(Erasures::open(None)))?;
     let (at, version) = ledger.read(|ledger| (ledger.now(), ledger.settings().version));
     // A shard with older rules cannot store a campaign that needs newer ones.
-    commands.retain(|command| command.version() <= version);
+    let commands = campaigns.into_iter().filter(|campaign| campaign.version() <= version).map(Command::CopyCampaign).collect();
     let applied = ledger.apply(Data::Commands(Batch { at, commands: Arc::new(commands) }), Proposed::Elsewhere);
     let saved = applied.and_then(|_| store.persist_storage_effects()).and_then(|()| {
         let meta = meta.ok_or(io::ErrorKind::NotFound)?;

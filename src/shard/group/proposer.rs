@@ -166,7 +166,7 @@ impl Proposer {
             in_flight,
             pace,
             holding: None,
-            version: Version::RELEASED,
+            version: Version::OLDEST_SERVED,
             is_upgrading: false,
             upgrade_delay: UpgradeDelay::default(),
             has_served: false,
@@ -294,10 +294,13 @@ impl Proposer {
         self.stage = Stage::TakingOver { term, delay, proposed_ms: clock::monotonic_ms() };
         self.resume_ledger_time();
         // The takeover gives every connection, including local ones, a lease within which to attach again. A new shard
-        // starts at the newest rule version that all members support. An existing shard keeps its version and is
-        // upgraded while serving.
+        // starts at the newest rule version that all members support. An existing shard keeps its version, unless
+        // that is too old to serve.
         let own = self.parts.ledger.read(|ledger| ledger.settings().version);
-        let version = if is_new { self.parts.peers.version() } else { own };
+        let version = if is_new { self.parts.peers.version() } else { own.max(Version::OLDEST_SERVED) };
+        if !is_new && own < version {
+            info!(shard = self.parts.shard.0, from = own.0, to = version.0, "upgrading old ledger rules before serving");
+        }
         let outcomes_behind = if is_new { rng().random_range(OUTCOMES_BEHIND) } else { 0 };
         let takeover = Command::take_over(Settings { outcomes_behind, ..self.settings_for(version) });
         let at = self.stamp();
@@ -398,7 +401,7 @@ impl Proposer {
         if advance.is_none() && self.parts.queue.held_until().is_some_and(|until| until > now) {
             return false;
         }
-        let waiting = self.parts.queue.take(self.parts.tuning.entry_commands_max, self.parts.tuning.entry_bytes_max, self.version);
+        let waiting = self.parts.queue.take(self.parts.tuning.entry_commands_max, self.parts.tuning.entry_bytes_max);
         if advance.is_none() && waiting.is_empty() {
             return false;
         }
@@ -430,11 +433,11 @@ impl Proposer {
                 continue;
             }
             add_queue_delay(&mut queued.command, Millis::from(now.saturating_duration_since(queued.queued_at)));
-            let Some(command) = queued.command.for_version(version) else {
+            if queued.command.version() > version {
                 (queued.done)(Err(ProposeError::TooNew));
                 continue;
-            };
-            commands.push(self.in_ledger_time(command));
+            }
+            commands.push(self.in_ledger_time(queued.command));
             waiters.push(Waiter::Caller(queued.done));
         }
         // Last, so that a sweep makes no offer to a connection whose detach was waiting.
@@ -458,7 +461,7 @@ impl Proposer {
     }
 
     /// Returns the rule version to which the next entry upgrades the ledger, if any. An upgrade requires that all
-    /// members support the version, and that a command needs it, answers are at risk, or the upgrade delay is over.
+    /// members support the version, and that a command needs it or the upgrade delay is over.
     fn upgrade_for(&mut self, waiting: &[Queued]) -> Option<Version> {
         let version = self.version;
         if version >= Version::NEWEST {
@@ -471,8 +474,7 @@ impl Proposer {
             return None;
         }
         self.is_upgrading |= self.parts.ledger.read(|ledger| waiting.iter().any(|queued| ledger.needs_newest_rules(&queued.command)));
-        self.is_upgrading |= newest.stores_responses() && self.parts.ledger.read(Ledger::may_evict_answers);
-        self.is_upgrading |= is_delay_over || waiting.iter().any(|queued| queued.command.needs_upgrade_from(version));
+        self.is_upgrading |= is_delay_over || waiting.iter().any(|queued| queued.command.version() > version);
         self.is_upgrading.then_some(newest)
     }
 
@@ -496,7 +498,7 @@ impl Proposer {
 
     fn workload(&self, waiting: &[Queued]) -> Workload {
         let is_sweeping = self.parts.ledger.read(Ledger::is_sweeping);
-        let may_take_several = self.version.owner_paces_sweep() && waiting.iter().all(|queued| queued.deadline.is_some());
+        let may_take_several = waiting.iter().all(|queued| queued.deadline.is_some());
         Workload { is_sweeping, may_take_several, has_backlog: self.parts.effects.has_backlog() }
     }
 
@@ -507,7 +509,7 @@ impl Proposer {
         }
         let (responder, result) = ProgressResponder::<TypeConfig, WriteResult>::complete_only();
         // Bind the write to this term, so that it cannot enter a later term ahead of that term's takeover.
-        let write = self.parts.raft.write(Data::of(batch, self.version)).with_leader(CommittedLeader::new(term)).responder(responder);
+        let write = self.parts.raft.write(Data::of(batch)).with_leader(CommittedLeader::new(term)).responder(responder);
         if let Err(error) = write.await {
             // The responder was dropped, which fails the in-flight entry.
             debug!(shard = self.parts.shard.0, %error, "the group has stopped");
@@ -626,13 +628,13 @@ mod tests {
     fn upgrade_delay_starts_when_all_members_are_upgraded() {
         let start = clock::monotonic();
         let (mut upgrade_delay, minute) = (UpgradeDelay::default(), Duration::from_secs(60));
-        let mut is_over =
-            |supported_by_all, minutes: u32| upgrade_delay.is_over(Version::THIRD, supported_by_all, start + minutes * minute);
+        let (older, newer) = (Version::OLDEST_SERVED, Version::NEWEST);
+        let mut is_over = |supported_by_all, minutes: u32| upgrade_delay.is_over(older, supported_by_all, start + minutes * minute);
         // This node has owned the shard for a long time when the last member is upgraded.
-        assert!(!is_over(Version::THIRD, 0) && !is_over(Version::THIRD, 60));
-        assert!(!is_over(Version::FOURTH, 61) && !is_over(Version::FOURTH, 70) && is_over(Version::FOURTH, 71));
+        assert!(!is_over(older, 0) && !is_over(older, 60));
+        assert!(!is_over(newer, 61) && !is_over(newer, 70) && is_over(newer, 71));
         // One member is rolled back.
-        assert!(!is_over(Version::RELEASED, 72) && !is_over(Version::FOURTH, 73) && !is_over(Version::FOURTH, 82));
-        assert!(is_over(Version::FOURTH, 83));
+        assert!(!is_over(older, 72) && !is_over(newer, 73) && !is_over(newer, 82));
+        assert!(is_over(newer, 83));
     }
 }

@@ -15,7 +15,6 @@ use super::commit_clock::CommitClock;
 use crate::interfaces::{Done, ProposeError};
 use crate::ledger::Command;
 use crate::ledger::model::repeats::published_payload;
-use crate::ledger::model::version::Version;
 use crate::shard::config::Tuning;
 use crate::shard::types::command_bytes;
 use crate::util::clock;
@@ -158,11 +157,11 @@ impl Queue {
         mem::take(&mut self.waiting().readers)
     }
 
-    /// Takes the oldest commands, as many as fit in one entry under the rules of `version`.
-    pub fn take(&self, commands_max: usize, bytes_max: u64, version: Version) -> Vec<Queued> {
+    /// Takes the oldest commands, as many as fit in one entry.
+    pub fn take(&self, commands_max: usize, bytes_max: u64) -> Vec<Queued> {
         let mut waiting = self.waiting();
         // Payloads are compared only if that can make a difference.
-        let shares_payloads = version >= Version::SHARED_PAYLOADS && waiting.bytes > bytes_max;
+        let shares_payloads = waiting.bytes > bytes_max;
         let mut payloads = BTreeSet::new();
         let mut count = 0;
         let mut bytes = 0;
@@ -265,13 +264,12 @@ mod tests {
     }
 
     #[test]
-    fn shared_payload_counts_once_from_rules_12() {
+    fn shared_payload_counts_once() {
         let engagement = Arc::new(Engagement::new(EngagementId::parse("tour").unwrap(), Payload(vec![b'1'; 4_000].into())));
         let publish = Command::Publish { user: UserId::parse("ann").unwrap(), engagement };
         let queue = queue_with(&Tuning::default());
         (0..30).for_each(|_| queue.push(publish.clone(), counting(&Arc::default())));
-        assert_eq!(queue.take(256, 10_000, Version::ELEVENTH).len(), 2);
-        assert_eq!(queue.take(256, 10_000, Version::TWELFTH).len(), 28);
+        assert_eq!(queue.take(256, 10_000).len(), 30);
         assert_eq!(queue.waiting().bytes, 0);
     }
 
@@ -284,9 +282,9 @@ mod tests {
             queue.push(forget("u"), counting(&rejected));
         }
         assert_eq!((queue.len(), rejected.load(Ordering::SeqCst)), (3, 1));
-        assert_eq!(queue.take(256, 2 * bytes, Version::NEWEST).len(), 2);
-        assert_eq!(queue.take(256, bytes - 1, Version::NEWEST).len(), 1, "an oversized command gets its own entry");
-        assert_eq!(queue.take(256, u64::MAX, Version::NEWEST).len(), 0);
+        assert_eq!(queue.take(256, 2 * bytes).len(), 2);
+        assert_eq!(queue.take(256, bytes - 1).len(), 1, "an oversized command gets its own entry");
+        assert_eq!(queue.take(256, u64::MAX).len(), 0);
         assert_eq!(queue.waiting().bytes, 0);
     }
 }

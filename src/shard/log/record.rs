@@ -9,10 +9,10 @@ use crate::ledger::Command;
 use crate::ledger::model::version::Version;
 use crate::shard::types::{Data, Entry};
 
-/// The base record version, used for every record that rule version 1 can read.
+/// The base record version, used for every record without commands.
 pub const VERSION: u8 = 2;
 /// The highest record version. Each later rule version adds one, used only for records that need those rules.
-const NEWEST: u8 = VERSION + (Version::NEWEST.0 - Version::RELEASED.0) as u8;
+const NEWEST: u8 = VERSION + (Version::NEWEST.0 - Version::FIRST.0) as u8;
 /// Length of the header.
 pub const HEAD_BYTES: usize = 1 + 8;
 /// Initial capacity, enough for most records. Growing the buffer costs more than encoding.
@@ -48,13 +48,10 @@ fn encode_as<T: Serialize>(version: u8, key: &[u8], value: &T) -> Vec<u8> {
 #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
 pub fn encode_entry(key: &[u8], entry: &Entry) -> Vec<u8> {
     let needed = match &entry.payload {
-        EntryPayload::Normal(Data::Commands(batch)) => batch.commands.iter().map(Command::version).max(),
-        EntryPayload::Normal(Data::SharedPayloads(batch, _)) => {
-            batch.commands.iter().map(Command::version).chain([Version::SHARED_PAYLOADS]).max()
-        }
+        EntryPayload::Normal(Data::Commands(batch) | Data::SharedPayloads(batch, _)) => batch.commands.iter().map(Command::version).max(),
         EntryPayload::Normal(Data::Opaque(_)) | EntryPayload::Blank | EntryPayload::Membership(_) => None,
     };
-    let newer_by = needed.map_or(0, |needed| needed.0 - Version::RELEASED.0);
+    let newer_by = needed.map_or(0, |needed| needed.0 - Version::FIRST.0);
     encode_as(VERSION + newer_by as u8, key, entry)
 }
 

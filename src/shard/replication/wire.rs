@@ -31,7 +31,7 @@ pub enum Kind {
     SnapshotChunk = 6,
     SnapshotEnd = 7,
     SnapshotAbort = 8,
-    /// Asks for a copy of the replica, for a repair. Releases before 0.3.0 reject it.
+    /// Asks for a copy of the replica, for a repair.
     CopyRequest = 9,
     /// Announces that copy. Chunks follow as for a snapshot.
     CopyBegin = 10,

@@ -1,7 +1,7 @@
 //! An index from users to their records, so that the cost of an erasure does not depend on the number of campaigns.
 //!
 //! An entry's key is [`INDEX`], then the record's key with the campaign moved to the end. Each replica derives its own
-//! index. Earlier releases cannot read it, so it is built only once the shard runs [`Version::RESPONSE_INDEX`].
+//! index. A store that an old release wrote has none, and gets it in the background.
 
 use std::io;
 
@@ -11,7 +11,6 @@ use super::ResponseStore;
 use super::store::Totals;
 use super::table::{Pair, Table};
 use crate::ledger::model::ids::UserId;
-use crate::ledger::model::version::Version;
 use crate::ledger::responses::ResponseKey;
 
 /// The first byte of every index key. Keys of records start with a lower byte.
@@ -80,9 +79,6 @@ impl ResponseStore {
 
     /// Indexes a limited number of the records that have no entry yet.
     pub(super) fn build_index(&self) -> io::Result<()> {
-        if self.ledger.version().is_none_or(|version| version < Version::RESPONSE_INDEX) {
-            return Ok(());
-        }
         for _ in 0..RECORDS_PER_PASS / RECORDS_AT_A_TIME {
             let mut totals = self.totals();
             let after = match &totals.index {

@@ -34,8 +34,7 @@ impl ResponseStore {
                 page(self.responses(&campaign.to_be_bytes(), after.as_ref()), is_selected)
             }
             ResponseQuery::User { user, after } => self.page_of_user(user, after.as_ref()),
-            ResponseQuery::PlainSummary { spec, after } => self.tally(&spec.clone().into(), after.as_ref()),
-            ResponseQuery::Summary { spec, after } => self.tally(spec, after.as_ref()),
+            ResponseQuery::PlainSummary(retired) | ResponseQuery::Summary(retired) => match *retired {},
             ResponseQuery::Tally { spec, changed_since, after } => {
                 self.tally(&SummarySpec { changed_since: *changed_since, ..spec.clone() }, after.as_ref())
             }

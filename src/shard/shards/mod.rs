@@ -179,6 +179,14 @@ impl Shards {
         self.groups.iter().filter_map(|group| group.ledger.version()).max().unwrap_or_default()
     }
 
+    /// Whether this node has data, and none of its ledgers has reached the oldest rules under which a shard serves.
+    #[must_use]
+    pub fn is_unswitched(&self) -> bool {
+        // Every command sets the ledger time.
+        let has_data = self.groups.iter().any(|group| group.ledger.read(|ledger| ledger.now().0 > 0));
+        has_data && self.version() < Version::OLDEST_SERVED
+    }
+
     /// Returns `false` if any group has failed permanently, in which case the process must exit.
     #[must_use]
     pub fn is_sound(&self) -> bool {
@@ -269,10 +277,6 @@ impl Propose for Shards {
         if let Some(group) = self.groups.peek(hash::shard_of(user, self.count())) {
             group.queue.release();
         }
-    }
-
-    fn rule_version(&self) -> Version {
-        self.version()
     }
 
     fn propose_to(&self, shard: ShardId, command: Command, done: Done) {
@@ -436,7 +440,3 @@ async fn record_bootstrap(shards: std::sync::Weak<Shards>) {
         tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::ShardPorts as Seams;

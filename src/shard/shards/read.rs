@@ -51,9 +51,6 @@ impl Shards {
         let is_scan = !matches!(query, ResponseQuery::Usage | ResponseQuery::UnarchivedUsage | ResponseQuery::User { .. });
         let reading = async {
             confirm_ownership(&group).await?;
-            if !group.ledger.read(|ledger| ledger.settings().version.stores_responses()) {
-                return Ok(ResponseReply::NoStore);
-            }
             let turn = if is_scan { Some(self.scans.acquire().await.map_err(|_| ReadError)?) } else { None };
             let store = group.responses.clone();
             let reply = blocking::run(move || store.query(&query)).await.map_err(|_| ReadError)?;

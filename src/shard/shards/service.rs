@@ -112,10 +112,7 @@ impl ServiceParts {
         }
         match kind {
             Kind::Append => {
-                let mut request: AppendEntriesRequest<TypeConfig> = wire::message(message)?;
-                // Before 0.4.0, a stale stream of a re-elected leader can pair its old vote with a commit from its new
-                // term. openraft would then apply entries of the old term that may have been replaced.
-                request.leader_commit = request.leader_commit.filter(|commit| *commit.leader_id <= request.vote.leader_id.term);
+                let request: AppendEntriesRequest<TypeConfig> = wire::message(message)?;
                 encode_result(raft.append_entries(request).await.map(WireAppendResponse::from))
             }
             Kind::Vote => encode_result(raft.vote(read_vote_request(message, &endpoint).await?).await),

@@ -130,10 +130,10 @@ impl Cluster {
         Cluster::start_on_disks(folder, disks).await.widened().await
     }
 
-    /// Starts in-memory nodes that support only `Version::RELEASED`. All nodes are voters of all shards.
-    pub async fn released(count: u64) -> Cluster {
+    /// Starts in-memory nodes that support no newer rules than `version`. All nodes are voters of all shards.
+    pub async fn with_rules(count: u64, version: Version) -> Cluster {
         let cluster = Cluster::empty(None, &[], |_| ());
-        cluster.net.all_know(Version::RELEASED);
+        cluster.net.all_know(version);
         cluster.with_nodes(count).await.widened().await
     }
 

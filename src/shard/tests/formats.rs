@@ -16,7 +16,6 @@ use serde::de::DeserializeOwned;
 use super::support::publish;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
 use crate::shard::log::record::{self, HEAD_BYTES};
 use crate::shard::replication::rejoin_guard::LeftAt;
 use crate::shard::replication::wire::{self, GroupRejection, Kind};
@@ -118,15 +117,14 @@ fn append_messages_keep_their_bytes() {
 }
 
 #[test]
-fn entry_shares_payloads_only_from_record_version_13() {
+fn entry_with_shared_payloads_has_the_record_version_of_0_8_0() {
     let commands = vec![publish("ann", "tour"), publish("bob", "tour")];
-    for (rules, record_version) in [(Version::ELEVENTH, 2), (Version::TWELFTH, 13)] {
-        let data = Data::of(Batch { at: LedgerTime(9), commands: Arc::new(commands.clone()) }, rules);
-        let stored = record::encode_entry(b"key", &Entry { log_id: id(6), payload: EntryPayload::Normal(data) });
-        assert_eq!(stored[0], record_version);
-        let EntryPayload::Normal(decoded) = record::decode::<Entry>(b"key", &stored).unwrap().payload else { panic!("no commands") };
-        assert_eq!(decoded.into_commands().unwrap(), (LedgerTime(9), commands.clone()));
-    }
+    let data = Data::of(Batch { at: LedgerTime(9), commands: Arc::new(commands.clone()) });
+    assert!(matches!(data, Data::SharedPayloads(..)));
+    let stored = record::encode_entry(b"key", &Entry { log_id: id(6), payload: EntryPayload::Normal(data) });
+    assert_eq!(stored[0], 14);
+    let EntryPayload::Normal(decoded) = record::decode::<Entry>(b"key", &stored).unwrap().payload else { panic!("no commands") };
+    assert_eq!(decoded.into_commands().unwrap(), (LedgerTime(9), commands));
 }
 
 #[test]

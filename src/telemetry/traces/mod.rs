@@ -18,7 +18,3 @@ mod transport;
 pub use delivery::{Commit, confirmed, offered};
 pub use exporter::{Settings, StartError, check_url, end, is_enabled, start};
 pub use request::{Caller, RequestSpan};
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::{check_url as judge, is_enabled as are_wanted};

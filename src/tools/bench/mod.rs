@@ -14,14 +14,10 @@
 pub mod options;
 mod error;
 mod target_nodes;
-#[doc(hidden)]
 pub mod resources;
 mod generator;
-#[doc(hidden)]
 pub mod frames;
-#[doc(hidden)]
 pub mod waits;
-#[doc(hidden)]
 pub mod tally;
 mod jobs;
 mod syncs;

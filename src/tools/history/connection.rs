@@ -68,7 +68,3 @@ impl Connection<'_> {
         }
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::AckRecord as AckAndAnswer;

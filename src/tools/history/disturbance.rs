@@ -162,10 +162,6 @@ fn spans(faults: &[RecordedFault], last: u64, counts: impl Fn(Fault) -> bool) ->
     spans
 }
 
-// Names of released versions.
-#[doc(hidden)]
-pub use self::RecordedFault as Noted;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -540,7 +540,3 @@ impl Event {
 pub fn is_settled(state: &str) -> bool {
     matches!(state, "completed" | "dismissed" | "expired" | "withdrawn" | "dropped")
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::Event as What;

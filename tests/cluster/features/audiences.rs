@@ -3,7 +3,6 @@
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::released::targeting::send;
 use crate::support::cluster::{Cluster, Plan};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -15,12 +14,15 @@ async fn edge_node_estimates_before_and_after_a_failover() {
     cluster.until_ready(edge).await;
     let api = cluster.member(edge).admin();
     let identify = |number: u32| json!({"type": "identify", "userId": format!("user-{number}"), "traits": {"team": number / 5}});
-    send(&api, Method::POST, "/v1/batch", &json!({"batch": (0..12).map(identify).collect::<Vec<_>>()})).await.ok(200);
+    api.until_available(Method::POST, "/v1/batch", &json!({"batch": (0..12).map(identify).collect::<Vec<_>>()})).await.ok(200);
 
     let check = async || {
-        let estimate = send(&api, Method::POST, "/v1/audiences/estimate", &json!({"audience": {"match": {"team": 1}}})).await;
+        let estimate = api.until_available(Method::POST, "/v1/audiences/estimate", &json!({"audience": {"match": {"team": 1}}})).await;
         assert_eq!(estimate.ok(200), json!({"users": 5, "known": 12, "exact": true, "warnings": []}));
-        assert_eq!(send(&api, Method::GET, "/v1/attributes", &Value::Null).await.ok(200)["attributes"][0]["values"], json!([0, 1]));
+        assert_eq!(
+            api.until_available(Method::GET, "/v1/attributes", &Value::Null).await.ok(200)["attributes"][0]["values"],
+            json!([0, 1])
+        );
     };
     check().await;
     cluster.member_mut(1).kill();
@@ -32,8 +34,8 @@ async fn edge_node_estimates_before_and_after_a_failover() {
 async fn event_names_come_from_all_nodes() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     let batch = json!({"batch": [{"type": "track", "userId": "ann", "event": "Signed Up"}]});
-    send(&cluster.member(1).admin(), Method::POST, "/v1/batch", &batch).await.ok(200);
-    send(&cluster.member(2).admin(), Method::POST, "/v1/users/ann/events", &json!({"event": "checkout"})).await.ok(200);
+    cluster.member(1).admin().until_available(Method::POST, "/v1/batch", &batch).await.ok(200);
+    cluster.member(2).admin().until_available(Method::POST, "/v1/users/ann/events", &json!({"event": "checkout"})).await.ok(200);
     let api = cluster.member(0).admin();
     let all = api.get("/v1/events").await.ok(200);
     assert_eq!([&all["events"][0]["name"], &all["events"][1]["name"]], ["Signed Up", "checkout"]);

@@ -3,7 +3,6 @@
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::released::targeting::send;
 use crate::support::cluster::{Cluster, Plan};
 
 const USERS: u64 = 1_500;
@@ -14,23 +13,26 @@ async fn import_follows_merges_and_survives_a_failover() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     let api = cluster.member(0).admin();
     for number in 0..8 {
-        send(&api, Method::POST, &format!("/v1/users/account-{number}/merge"), &json!({"from": format!("user-{number}")})).await.ok(200);
+        api.until_available(Method::POST, &format!("/v1/users/account-{number}/merge"), &json!({"from": format!("user-{number}")}))
+            .await
+            .ok(200);
     }
     let identify = |number: u64| json!({"type": "identify", "userId": format!("user-{number}"), "traits": {"number": number}});
     let mut messages: Vec<Value> = (0..USERS).map(identify).collect();
     messages[100]["traits"]["too_long"] = json!("x".repeat(5_000));
     let batch = json!({"batch": messages});
 
-    let (response, ()) = tokio::join!(send(&api, Method::POST, "/v1/batch", &batch), async { cluster.member_mut(1).kill() });
+    let (response, ()) = tokio::join!(api.until_available(Method::POST, "/v1/batch", &batch), async { cluster.member_mut(1).kill() });
     assert_eq!(
         response.ok(200),
         json!({"success": true, "accepted": USERS, "ignored": 0, "rejected": 0, "errors": [], "dropped_attributes": 1})
     );
 
-    let estimate = send(&api, Method::POST, "/v1/audiences/estimate", &json!({"audience": {"match": {"number": {"$gte": 0}}}})).await;
+    let estimate =
+        api.until_available(Method::POST, "/v1/audiences/estimate", &json!({"audience": {"match": {"number": {"$gte": 0}}}})).await;
     assert_eq!(estimate.ok(200)["users"], USERS);
     for (user, number) in (0..8).map(|number| (format!("account-{number}"), number)).chain([("user-1499".to_owned(), 1_499)]) {
-        let stored = send(&api, Method::GET, &format!("/v1/users/{user}/attributes"), &Value::Null).await.ok(200);
+        let stored = api.until_available(Method::GET, &format!("/v1/users/{user}/attributes"), &Value::Null).await.ok(200);
         assert_eq!(stored["attributes"], json!({"number": number}));
     }
 }

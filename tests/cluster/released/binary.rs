@@ -25,6 +25,11 @@ pub fn current() -> PathBuf {
     std::fs::canonicalize(runner::binary()).expect("the binary of this build exists")
 }
 
+/// Returns the binary of 0.8.0, which is the only release that can share a cluster with this build.
+pub fn previous() -> PathBuf {
+    released("a4dfb19")
+}
+
 /// Returns the binary of a released commit.
 pub fn released(commit: &str) -> PathBuf {
     // Tests run concurrently, and must not unpack or build into the same path at the same time.

@@ -6,7 +6,6 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::binary::{self, Installation};
-use super::targeting::send;
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::node::ADMIN_KEY;
 use crate::support::{runner, wait};
@@ -26,16 +25,16 @@ async fn until_status(cluster: &Cluster, text: &str, switched: Value) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn status_reports_the_rollback_window() {
-    let released = binary::released("7caf48e");
+    let released = binary::previous();
     let installations = [(); 3].map(|()| Installation::of(&released));
     let mut cluster = Cluster::start(Plan::of(3).on_hosts(installations.iter().map(Installation::host).collect())).await;
-    until_status(&cluster, "formats: unknown; the node's version does not report them", Value::Null).await;
+    until_status(&cluster, "formats: switched", json!(true)).await;
     for (index, installation) in installations.iter().enumerate() {
         installation.upgrade(&mut cluster, index).await;
-        until_status(&cluster, "formats: not switched; a rollback to 0.4.0 is possible", json!(false)).await;
+        until_status(&cluster, "formats: not switched; a rollback to 0.8.0 is possible", json!(false)).await;
     }
     // Saving a campaign switches the formats.
     let campaign = json!({"engagement": {"payload": 1}, "audience": "listed"});
-    send(&cluster.member(0).admin(), Method::PUT, "/v1/campaigns/nps", &campaign).await;
+    cluster.member(0).admin().until_available(Method::PUT, "/v1/campaigns/nps", &campaign).await;
     until_status(&cluster, "formats: switched", json!(true)).await;
 }

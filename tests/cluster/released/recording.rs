@@ -1,4 +1,4 @@
-//! Replays traffic that was recorded against released versions. Every response must contain at least the recorded
+//! Replays traffic that was recorded against 0.8.0. Every response must contain at least the recorded
 //! fields. Each line of a recording is an HTTP exchange or a connection event, as written by
 //! `tests/released/record.py`.
 
@@ -17,108 +17,12 @@ use crate::support::stream::Stream;
 use crate::support::wait::within;
 
 #[tokio::test]
-#[ignore = "slow"]
-async fn requests_recorded_from_1f145af_get_the_same_responses() {
-    replay("recording/program.jsonl").await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn rollover_recorded_from_1f145af_gets_the_same_messages() {
-    replay("recording/rollover.jsonl").await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn requests_recorded_from_f9d87e2_get_the_same_responses() {
-    replay("f9d87e2/recording/program.jsonl").await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn rollover_recorded_from_f9d87e2_gets_the_same_messages() {
-    replay("f9d87e2/recording/rollover.jsonl").await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn requests_recorded_from_3bbb3be_get_the_same_responses() {
-    replay("3bbb3be/recording/program.jsonl").await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn requests_recorded_from_db8544f_get_the_same_responses() {
-    replay("db8544f/recording/program.jsonl").await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn requests_recorded_from_7caf48e_get_the_same_responses() {
-    replay("7caf48e/recording/program.jsonl").await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn requests_recorded_from_5274d2f_get_the_same_responses() {
-    replay("5274d2f/recording/program.jsonl").await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn requests_recorded_from_df277f4_get_the_same_responses() {
-    replay("df277f4/recording/program.jsonl").await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn requests_recorded_from_9293ea4_get_the_same_responses() {
-    replay("9293ea4/recording/program.jsonl").await;
-}
-
-#[tokio::test]
-async fn requests_recorded_from_a4dfb19_get_the_same_responses() {
+async fn recorded_requests_get_the_same_responses() {
     replay("a4dfb19/recording/program.jsonl").await;
 }
 
 #[tokio::test]
-#[ignore = "slow"]
-async fn rollover_recorded_from_3bbb3be_gets_the_same_messages() {
-    replay("3bbb3be/recording/rollover.jsonl").await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn rollover_recorded_from_db8544f_gets_the_same_messages() {
-    replay("db8544f/recording/rollover.jsonl").await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn rollover_recorded_from_7caf48e_gets_the_same_messages() {
-    replay("7caf48e/recording/rollover.jsonl").await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn rollover_recorded_from_5274d2f_gets_the_same_messages() {
-    replay("5274d2f/recording/rollover.jsonl").await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn rollover_recorded_from_df277f4_gets_the_same_messages() {
-    replay("df277f4/recording/rollover.jsonl").await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn rollover_recorded_from_9293ea4_gets_the_same_messages() {
-    replay("9293ea4/recording/rollover.jsonl").await;
-}
-
-#[tokio::test]
-async fn rollover_recorded_from_a4dfb19_gets_the_same_messages() {
+async fn recorded_rollover_gets_the_same_messages() {
     replay("a4dfb19/recording/rollover.jsonl").await;
 }
 

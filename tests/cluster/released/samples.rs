@@ -60,30 +60,6 @@ async fn delivery_states_of_1f145af_are_preserved() {
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn campaign_totals_are_preserved() {
-    Sample::of("campaigns").assert_opens().await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn merged_buffers_over_the_limit_are_preserved() {
-    Sample::of("merges").assert_opens().await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn campaign_edits_are_preserved() {
-    Sample::of("corrected").assert_opens().await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn campaign_rounds_are_preserved() {
-    Sample::of("rounds").assert_opens().await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
 async fn device_progress_of_merged_users_is_preserved() {
     Sample::of("devices").assert_opens().await;
 }

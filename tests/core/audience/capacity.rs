@@ -1,17 +1,16 @@
 //! Ledger capacity: attributes, event counts, imports and lists cannot fill a ledger, and are freed when no longer needed.
 
-use engage::ledger::campaign::explain::Cause;
 use engage::ledger::campaign::{Audience, CampaignSpec, Change};
 use engage::ledger::capacity::Capacity;
+use engage::ledger::features::writes::Identify;
 use engage::ledger::model::command::ImportChange;
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::{AttributesReply, ImportReply, ListReply, PublishReply, TrackReply};
-use engage::ledger::model::time::LedgerTime;
 use engage::ledger::model::version::Version;
+use engage::ledger::reads::explain::Cause;
 use engage::ledger::targeting::Identity;
 use engage::ledger::targeting::attributes::AttributePatch;
 use engage::ledger::targeting::trigger::Track;
-use engage::ledger::targeting::writes::Identify;
 use engage::ledger::{Command, Reply};
 use serde_json::json;
 
@@ -170,18 +169,6 @@ fn identified_visitor_keeps_attributes() {
         harness.apply(anonymous_attributes(&harness));
         harness.advance(399 * DAY);
         assert_eq!(attributes(&harness), json!({"source": "ad"}));
-    }
-}
-
-#[test]
-fn analytics_commands_have_a_form_for_rule_version_7() {
-    let harness = visitor();
-    let track = Command::Track { user: user("anon"), track: Track { is_anonymous: true, ..event(1) } };
-    let timed = Command::Track { user: user("ann"), track: Track { occurred_at: Some(LedgerTime(1)), ..event(1) } };
-    for command in [anonymous_attributes(&harness), track, timed] {
-        assert_eq!(command.version(), Version::EIGHTH);
-        assert_eq!(command.clone().for_version(Version::SEVENTH).map(|older| older.version()), Some(Version::SEVENTH));
-        assert_eq!(command.for_version(Version::SIXTH), None);
     }
 }
 

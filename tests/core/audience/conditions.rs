@@ -1,23 +1,22 @@
 //! Conditions compare by meaning from rule version 8, and by spelling before. Rule version 9 adds short forms.
 
 use engage::ledger::Command;
-use engage::ledger::campaign::explain::Cause;
+use engage::ledger::campaign::CampaignSpec;
 use engage::ledger::campaign::options::CampaignOptions;
-use engage::ledger::campaign::{CampaignSpec, Change};
 use engage::ledger::model::command::Attach;
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::time::LedgerTime;
 use engage::ledger::model::version::Version;
+use engage::ledger::reads::explain::Cause;
 use engage::ledger::targeting::attributes::Attributes;
 use engage::ledger::targeting::condition::{Condition, Inputs};
 use engage::ledger::targeting::device::DeviceContext;
-use engage::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use engage::ledger::targeting::trigger::Trigger;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use crate::audience::targeting::{explain, matching, patch, trigger, triggered};
-use crate::campaign::campaigns::{id, nps, put};
+use crate::audience::targeting::{explain, matching, patch, trigger};
+use crate::campaign::campaigns::{nps, put};
 use crate::harness::*;
 use crate::seeded::seeded;
 
@@ -123,22 +122,8 @@ fn text_operators_need_rule_version_8() {
     let condition = json!({"$or": [{"email": {"$not": {"$endsWith": "@acme.com"}}}]});
     let trigger = Some(Trigger { condition: Some(parse(&condition)), ..trigger(1, 0) });
     for spec in [matching(&condition), CampaignSpec { options: CampaignOptions { trigger, ..CampaignOptions::default() }, ..nps() }] {
-        let put = Command::ChangeCampaign { id: id(), change: Change::Put(Box::new(spec)) };
-        assert_eq!((put.version(), put.for_version(Version::SEVENTH)), (Version::EIGHTH, None));
+        assert_eq!(spec.version(), Version::EIGHTH);
     }
-}
-
-#[test]
-fn upgrade_refreshes_cached_triggers() {
-    let mut harness = Harness::with_version(Version::SEVENTH, Settings::default());
-    put(&mut harness, triggered(1, 0));
-    let query = |harness: &Harness, known| harness.ledger.query_targeting(&TargetingQuery::Triggers { known }, LedgerTime(harness.now));
-    let TargetingReply::Triggers { digest, .. } = query(&harness, 0) else { panic!("an older node cannot decode the reply") };
-    harness.apply(Command::Upgrade { settings: Settings { version: Version::EIGHTH, ..Settings::default() } });
-    let TargetingReply::TriggersByMeaning { digest, .. } = query(&harness, digest) else { panic!("the cache keeps the old rules") };
-    harness.apply(Command::Upgrade { settings: Settings { version: Version::NINTH, ..Settings::default() } });
-    let TargetingReply::TriggersWithShortForms { digest, .. } = query(&harness, digest) else { panic!("the cache keeps the old rules") };
-    assert_eq!(query(&harness, digest), TargetingReply::SameTriggers);
 }
 
 #[test]

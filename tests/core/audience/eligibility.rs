@@ -1,15 +1,15 @@
 //! A user must stay eligible for a campaign until its delivery is shown.
 
 use engage::ledger::Command;
-use engage::ledger::campaign::explain::Cause;
 use engage::ledger::campaign::options::CampaignOptions;
-use engage::ledger::campaign::tags::Tags;
 use engage::ledger::campaign::{Audience, CampaignSpec, Change};
 use engage::ledger::model::command::Attach;
 use engage::ledger::model::engagement::{Engagement, Targets};
 use engage::ledger::model::ids::{EngagementId, EventName, GroupName};
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::version::Version;
+use engage::ledger::reads::explain::Cause;
+use engage::ledger::targeting::tags::Tags;
 use engage::ledger::targeting::trigger::{Evaluation, Track, Trigger};
 use proptest::prelude::*;
 use serde_json::{Value, json};

@@ -1,13 +1,13 @@
 //! Audiences that test a user's history with another campaign.
 
-use engage::ledger::campaign::sample::{SampleQuery, SampleTopic};
 use engage::ledger::campaign::{Audience, CampaignReply, CampaignSpec, Change};
 use engage::ledger::model::engagement::Payload;
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::ledger::model::version::Version;
+use engage::ledger::reads::query::{TargetingQuery, TargetingReply};
+use engage::ledger::reads::sample::{SampleQuery, SampleTopic};
 use engage::ledger::targeting::condition::Condition;
-use engage::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use engage::ledger::{Command, Reply};
 use serde_json::{Value, json};
 

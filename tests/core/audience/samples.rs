@@ -2,8 +2,8 @@
 
 use engage::ledger::Command;
 use engage::ledger::campaign::Audience;
-use engage::ledger::campaign::sample::{Sample, SampleQuery, SampleTopic};
 use engage::ledger::model::time::LedgerTime;
+use engage::ledger::reads::sample::{Sample, SampleQuery, SampleTopic};
 use engage::ledger::targeting::condition::Condition;
 use serde_json::{Value, json};
 

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use engage::ledger::campaign::explain::Cause;
 use engage::ledger::campaign::options::CampaignOptions;
 use engage::ledger::campaign::registry::{CampaignFilter, TARGETING_MAX_BYTES};
 use engage::ledger::campaign::totals::Totals;
@@ -13,9 +12,10 @@ use engage::ledger::model::ids::{EngagementId, EventName, GroupName};
 use engage::ledger::model::reply::{AttributesReply, State, TestReply, TrackReply};
 use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::ledger::model::version::Version;
+use engage::ledger::reads::explain::Cause;
+use engage::ledger::reads::query::{TargetingQuery, TargetingReply};
 use engage::ledger::targeting::attributes::AttributePatch;
 use engage::ledger::targeting::condition::Condition;
-use engage::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use engage::ledger::targeting::trigger::{Evaluation, Track, Trigger};
 use engage::ledger::{Applied, Command, Reply};
 use proptest::prelude::*;
@@ -331,11 +331,11 @@ fn spec_without_options_keeps_its_released_encoding() {
         let spec = CampaignSpec { again, ..nps() };
         let released = (&spec.engagement, &spec.audience, spec.starts_at, spec.ends_at, Vec::<(Reached, u64)>::new(), again);
         assert_eq!(postcard::to_vec(&spec).unwrap(), postcard::to_vec(&released).unwrap());
-        assert_eq!(spec.version(), Version::SECOND);
+        assert_eq!(spec.version(), Version::SIXTH);
     }
     for spec in [CampaignSpec { again: true, ..triggered(2, 5) }, matching(&json!({"a": 1}))] {
         assert_eq!(postcard::from_bytes::<CampaignSpec>(&postcard::to_vec(&spec).unwrap()).unwrap(), spec);
-        assert_eq!(Command::ChangeCampaign { id: id(), change: Change::Put(Box::new(spec)) }.version(), Version::SEVENTH);
+        assert_eq!(spec.version(), Version::SEVENTH);
     }
 }
 

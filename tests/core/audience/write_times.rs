@@ -1,15 +1,15 @@
 //! The times of attributes and events: reordered messages, removals, merges and limits.
 
-use engage::ledger::campaign::explain::Cause;
+use engage::ledger::features::writes::Identify;
 use engage::ledger::merge::MergeStep;
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::{AttributesReply, MergeReply};
 use engage::ledger::model::time::LedgerTime;
 use engage::ledger::model::version::Version;
+use engage::ledger::reads::explain::Cause;
 use engage::ledger::targeting::Identity;
 use engage::ledger::targeting::attributes::AttributePatch;
 use engage::ledger::targeting::trigger::Track;
-use engage::ledger::targeting::writes::Identify;
 use engage::ledger::{Command, Reply};
 use proptest::prelude::*;
 use serde_json::{Map, Value, json};
@@ -168,8 +168,7 @@ fn merged_id_waits_for_its_earlier_attributes() {
     let mut harness = visitor();
     identify(&mut harness, &json!({"plan": "pro"}), 5);
     step(&mut harness, ("ann", "anon"), MergeStep::Begin);
-    let MergeReply::Part(part) = step(&mut harness, ("anon", "ann"), MergeStep::Give { taken: 0 }).0 else { panic!("no part") };
-    assert_eq!(part.version(), Version::EIGHTH, "a shard with older rules cannot store the times");
+    assert!(matches!(step(&mut harness, ("anon", "ann"), MergeStep::Give { taken: 0 }).0, MergeReply::Part(_)));
     let Reply::Merged(stale) = harness.apply(identify_command(&harness, &json!({"plan": "free"}), 30)).reply else { panic!("no redirect") };
     assert_eq!(harness.apply(*stale).reply, Reply::NotYet);
 }
@@ -177,8 +176,10 @@ fn merged_id_waits_for_its_earlier_attributes() {
 #[test]
 fn attributes_from_before_the_upgrade_have_the_time_of_the_last_update() {
     let mut harness = Harness::with_version(Version::SEVENTH, Settings::default());
-    let older_form = identify_command(&harness, &json!({"plan": "pro", "seats": 1}), 500).for_version(Version::SEVENTH).unwrap();
-    harness.apply(older_form);
+    let Command::Identify { user, identify: first } = identify_command(&harness, &json!({"plan": "pro", "seats": 1}), 500) else {
+        unreachable!()
+    };
+    harness.apply(Command::SetAttributes { user, patch: first.patch });
     harness.advance(60_000);
     harness.apply(Command::Upgrade { settings: Settings { version: Version::EIGHTH, ..Settings::default() } });
     identify(&mut harness, &json!({"plan": "free"}), 90);

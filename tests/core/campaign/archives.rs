@@ -2,16 +2,16 @@
 
 use std::sync::Arc;
 
-use engage::ledger::campaign::catalog::CatalogScope;
 use engage::ledger::campaign::experiment::Goal;
+use engage::ledger::campaign::registry::CatalogScope;
 use engage::ledger::campaign::registry::{CampaignFilter, KNOWN_MAX, TARGETING_MAX_BYTES};
 use engage::ledger::campaign::{Audience, CampaignReply, CampaignSpec, Change};
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::{AckReply, ListReply};
 use engage::ledger::model::time::LedgerTime;
 use engage::ledger::model::version::Version;
+use engage::ledger::reads::query::TargetingQuery;
 use engage::ledger::targeting::condition::Condition;
-use engage::ledger::targeting::query::TargetingQuery;
 use engage::ledger::{Command, Reply};
 use serde_json::json;
 

@@ -5,7 +5,7 @@ use engage::ledger::audit::{AUDIT_ENTRIES_MAX, AuditEntry};
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::time::LedgerTime;
 use engage::ledger::model::version::Version;
-use engage::ledger::targeting::query::{TargetingQuery, TargetingReply};
+use engage::ledger::reads::query::{TargetingQuery, TargetingReply};
 
 use crate::audience::targeting::restart;
 use crate::harness::*;

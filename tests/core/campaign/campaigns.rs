@@ -3,9 +3,8 @@
 use crate::formats::snapshots::{restored, snapshot_chunks};
 use crate::harness::*;
 use bytes::Bytes;
-use engage::ledger::advance::SWEPT_USERS_MAX;
+use engage::ledger::apply::advance::SWEPT_USERS_MAX;
 use engage::ledger::campaign::registry::{CampaignFilter, CampaignView};
-use engage::ledger::campaign::tags::Tags;
 use engage::ledger::campaign::totals::Totals;
 use engage::ledger::campaign::{Audience, CampaignReply, CampaignSpec, CampaignState, Change, Fixed, Reached};
 use engage::ledger::model::command::Attach;
@@ -15,6 +14,7 @@ use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::{AckReply, ListReply, PublishReply, Reply};
 use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::ledger::model::version::Version;
+use engage::ledger::targeting::tags::Tags;
 use engage::ledger::{Command, Ledger};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -286,22 +286,6 @@ fn extended_campaign_reaches_a_user_blocked_by_spacing() {
     let spec = until(&harness, 30 * 24);
     put(&mut harness, spec);
     assert!(harness.advance(14 * 24 * HOUR).contains(&"phone: offer nps #1 step 1/3".to_owned()));
-}
-
-#[test]
-fn extended_campaign_skips_a_user_who_saw_it_under_older_rules() {
-    let mut harness = Harness::with_version(Version::FOURTH, Settings::default());
-    harness.attach("phone");
-    let until = |harness: &Harness, hours| CampaignSpec { ends_at: Some(LedgerTime(harness.now + hours * HOUR)), ..nps() };
-    let spec = until(&harness, 1);
-    put(&mut harness, spec);
-    harness.ack("phone", "nps", 0);
-    harness.close("phone");
-    harness.advance(HOUR);
-    harness.apply(Command::Upgrade { settings: Settings { version: Version::NEWEST, ..Settings::default() } });
-    let spec = until(&harness, 9);
-    put(&mut harness, spec);
-    assert_eq!(harness.attach("phone"), ["phone: caught up"]);
 }
 
 #[test]

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use engage::ledger::campaign::explain::Cause;
 use engage::ledger::campaign::team::{Cap, TeamSettings};
 use engage::ledger::campaign::{Audience, CampaignSpec, Change};
 use engage::ledger::model::ids::VariantId;
 use engage::ledger::model::time::{LedgerTime, Millis};
+use engage::ledger::reads::explain::Cause;
 use engage::ledger::{Command, Reply};
 
 use super::archives::{named, save};

@@ -9,10 +9,10 @@ use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::TrackReply;
 use engage::ledger::model::time::LedgerTime;
 use engage::ledger::model::version::Version;
+use engage::ledger::reads::query::{TargetingQuery, TargetingReply};
 use engage::ledger::responses::Response;
 use engage::ledger::responses::deletion::Deletion;
 use engage::ledger::targeting::attributes::Attributes;
-use engage::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use engage::ledger::targeting::recorded::RecordedValues;
 use engage::ledger::{Command, Reply};
 use serde_json::{Value, json};
@@ -114,10 +114,9 @@ fn value_beyond_the_limit_is_omitted() {
 }
 
 #[test]
-fn sender_must_know_the_recorded_names_unless_the_rules_are_older() {
+fn sender_must_know_the_recorded_names() {
     let mut harness = recording(1, 0);
     assert_eq!(send(&mut harness, event(1)).reply, Reply::Track(TrackReply::Stale));
-    assert!(matches!(command(&harness, &json!({})).for_version(Version(11)), Some(Command::Track { .. })));
 }
 
 #[test]

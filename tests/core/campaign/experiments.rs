@@ -1,8 +1,6 @@
 //! Variants, control groups, goals and personalisation.
 
-use engage::ledger::campaign::assignment_list::AssignmentRow;
 use engage::ledger::campaign::experiment::{ArmCounts, Goal, Variant};
-use engage::ledger::campaign::explain::Cause;
 use engage::ledger::campaign::options::CampaignOptions;
 use engage::ledger::campaign::registry::CampaignFilter;
 use engage::ledger::campaign::{Audience, CampaignReply, CampaignSpec, Change, Fixed};
@@ -15,11 +13,13 @@ use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::{TestReply, TrackReply};
 use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::ledger::model::version::Version;
+use engage::ledger::reads::assignment_list::AssignmentRow;
+use engage::ledger::reads::explain::Cause;
+use engage::ledger::reads::query::{TargetingQuery, TargetingReply};
 use engage::ledger::responses::ResponseChange;
 use engage::ledger::responses::filter::ResponseFilter;
 use engage::ledger::responses::summary::{BY_VARIANT, Counter, SummarySpec};
 use engage::ledger::targeting::condition::Condition;
-use engage::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use engage::ledger::targeting::trigger::Track;
 use engage::ledger::{Command, Reply};
 use proptest::prelude::*;

@@ -1,6 +1,5 @@
 //! Completions that are imported from another tool.
 
-use engage::ledger::campaign::explain::Cause;
 use engage::ledger::campaign::options::OnRequest;
 use engage::ledger::campaign::totals::Totals;
 use engage::ledger::campaign::{Audience, CampaignSpec, Change};
@@ -8,8 +7,9 @@ use engage::ledger::model::command::ImportChange::{self, Mark, Undo};
 use engage::ledger::model::reply::ImportReply::{self, Backdated, Changed, Unchanged};
 use engage::ledger::model::reply::RequestReply;
 use engage::ledger::model::time::LedgerTime;
+use engage::ledger::reads::explain::Cause;
+use engage::ledger::reads::query::{TargetingQuery, TargetingReply};
 use engage::ledger::targeting::condition::Condition;
-use engage::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use engage::ledger::{Command, Reply};
 use serde_json::json;
 

@@ -1,13 +1,13 @@
 //! Links: a reserved device with access to one campaign.
 
 use engage::ledger::Command;
-use engage::ledger::campaign::tags::Tags;
 use engage::ledger::campaign::{Audience, CampaignSpec};
 use engage::ledger::model::command::Attach;
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::AttachReply;
 use engage::ledger::model::reply::RequestReply::{Completed, Offered, Unavailable};
 use engage::ledger::model::version::Version;
+use engage::ledger::targeting::tags::Tags;
 
 use super::archives::{named, save};
 use super::campaigns::{nps, put};
@@ -66,11 +66,8 @@ fn erasure_revokes_links_but_not_the_apps_tokens() {
 }
 
 #[test]
-fn older_rules_are_never_sent_a_link_or_visitor() {
+fn older_rules_treat_a_link_as_any_device() {
     let mut harness = Harness::with_version(Version::EIGHTH, Settings::default());
-    for attach in [harness.hello(LINK), Attach { is_visitor: true, ..harness.hello("phone") }] {
-        assert_eq!(Command::Attach { user: harness.user.clone(), attach }.for_version(Version::EIGHTH), None);
-    }
     put(&mut harness, nps());
     assert_eq!(harness.attach(LINK).len(), 2, "an older leader's entry must apply as it does there");
 }

@@ -3,7 +3,6 @@
 use engage::ledger::Command;
 use engage::ledger::campaign::totals::Totals;
 use engage::ledger::model::command::Defer;
-use engage::ledger::model::version::Version;
 use postcard::to_vec;
 
 use crate::audience::targeting::{event, restart, send, start_test, totals, triggered};
@@ -105,7 +104,6 @@ fn totals_and_deferrals_keep_their_released_encoding() {
     let (plain, hello) = (Defer::new(harness.key("nps"), 7), harness.hello("laptop"));
     assert_eq!(to_vec(&plain), to_vec(&(harness.key("nps"), true, 7_u32)));
     let command = |defer| Command::Defer { user: user("anon"), device: hello.device.clone(), connection: hello.connection, defer };
-    let report = command(Defer { missing_step: 1, ..plain.clone() });
+    let report = command(Defer { missing_step: 1, ..plain });
     assert_eq!(postcard::from_bytes::<Command>(&to_vec(&report).unwrap()).unwrap(), report);
-    assert_eq!(report.for_version(Version::SEVENTH), Some(command(plain)));
 }

@@ -1,7 +1,6 @@
 //! One example of each rule of G15. `random::people` combines them.
 
 use engage::ledger::Command;
-use engage::ledger::campaign::explain::Cause;
 use engage::ledger::campaign::options::OnRequest;
 use engage::ledger::campaign::{Audience, CampaignSpec, Change};
 use engage::ledger::merge::MergeStep;
@@ -12,6 +11,7 @@ use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::RequestReply::{Completed, Offered, Unavailable};
 use engage::ledger::model::time::LedgerTime;
 use engage::ledger::model::version::Version;
+use engage::ledger::reads::explain::Cause;
 use serde_json::json;
 
 use super::archives::{named, save};

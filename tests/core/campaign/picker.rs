@@ -3,8 +3,8 @@
 use engage::ledger::model::command::Attach;
 use engage::ledger::model::reply::State;
 use engage::ledger::model::time::LedgerTime;
+use engage::ledger::reads::query::{TargetingQuery, TargetingReply};
 use engage::ledger::targeting::device::DeviceContext;
-use engage::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use engage::ledger::{Command, Reply};
 use serde_json::json;
 

@@ -1,12 +1,12 @@
 //! Requests: a user opens a campaign.
 
-use engage::ledger::campaign::explain::Cause;
 use engage::ledger::campaign::options::OnRequest;
 use engage::ledger::campaign::{Audience, CampaignSpec, Change};
 use engage::ledger::model::command::Ack;
 use engage::ledger::model::engagement::Payload;
 use engage::ledger::model::ids::GroupName;
 use engage::ledger::model::reply::RequestReply::{Completed, NotAttached, Offered, Unavailable};
+use engage::ledger::reads::explain::Cause;
 
 use super::archives::{named, save};
 use super::campaigns::{nps, put};

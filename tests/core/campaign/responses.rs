@@ -9,7 +9,7 @@ use engage::ledger::model::command::{Ack, Attach};
 use engage::ledger::model::engagement::{Engagement, Payload};
 use engage::ledger::model::ids::EngagementId;
 use engage::ledger::model::limits::{HashKey, Settings};
-use engage::ledger::model::reply::{AttachReply, MergeReply};
+use engage::ledger::model::reply::AttachReply;
 use engage::ledger::model::version::Version;
 use engage::ledger::outcomes::outcome::{Outcome, OutcomeKind};
 use engage::ledger::responses::{Cause, Response, ResponseChange, ResponseKey, ResponseRecord};
@@ -329,15 +329,4 @@ fn closing_changes_the_time_only_with_new_data() {
             assert_eq!(times, [(if keeps_time { answered_at } else { harness.now }, harness.now)], "{version:?} {data:?} {is_dismiss}");
         }
     }
-}
-
-#[test]
-fn older_rules_take_a_part_without_its_responses() {
-    let mut harness = respondent(Version::EIGHTH);
-    answer(&mut harness, 1, "4");
-    step(&mut harness, ("ann", "u1"), MergeStep::Begin);
-    let MergeReply::Part(part) = step(&mut harness, ("u1", "ann"), MergeStep::Give { taken: 0 }).0 else { panic!("no part") };
-    let command = |step| Command::Merge { user: user("ann"), other: user("u1"), step };
-    let newest = command(MergeStep::TakeWithResponses(part.clone(), Vec::new()));
-    assert_eq!(newest.for_version(Version::EIGHTH), Some(command(MergeStep::Take(part))));
 }

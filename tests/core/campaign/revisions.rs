@@ -11,10 +11,10 @@ use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::{Reply, State};
 use engage::ledger::model::time::LedgerTime;
 use engage::ledger::model::version::Version;
+use engage::ledger::reads::query::{TargetingQuery, TargetingReply};
 use engage::ledger::responses::ResponseRecord;
 use engage::ledger::responses::layouts::{LAYOUTS_MAX, Layouts};
 use engage::ledger::responses::question_map::Origin;
-use engage::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use engage::ledger::{Command, Ledger};
 use serde_json::{Value, json};
 

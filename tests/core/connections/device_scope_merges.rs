@@ -81,8 +81,8 @@ fn completion_blocks_for_the_lifetime_of_the_other_copy() {
 
 /// The laptop completes the engagement as a visitor. It and the phone are then offered it as `ann`, and the IDs are
 /// merged. Returns the confirm of the phone's next ack.
-fn phone_confirm_after_merge(version: Version) -> String {
-    let mut harness = Harness::with_version(version, Settings::default());
+fn phone_confirm_after_merge() -> String {
+    let mut harness = Harness::new();
     harness.user = user("anon");
     harness.attach("laptop");
     harness.publish(sound());
@@ -116,12 +116,7 @@ fn visitors_answers_of_step_0_replace_a_copy_that_was_only_shown() {
 
 #[test]
 fn ack_counts_after_another_devices_copy_is_withdrawn() {
-    assert_eq!(phone_confirm_after_merge(Version::NEWEST), "Completed 2/2 yours");
-}
-
-#[test]
-fn rule_version_5_rejects_that_ack_as_unknown() {
-    assert_eq!(phone_confirm_after_merge(Version::FIFTH), "unknown");
+    assert_eq!(phone_confirm_after_merge(), "Completed 2/2 yours");
 }
 
 #[test]

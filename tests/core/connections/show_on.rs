@@ -2,13 +2,13 @@
 
 use bytes::Bytes;
 use engage::ledger::Command;
-use engage::ledger::campaign::explain::Cause;
 use engage::ledger::campaign::{Audience, CampaignSpec};
 use engage::ledger::model::command::Attach;
 use engage::ledger::model::engagement::{Engagement, Payload, Scope, Targets};
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::time::LedgerTime;
 use engage::ledger::model::version::Version;
+use engage::ledger::reads::explain::Cause;
 use engage::ledger::targeting::condition::Condition;
 use engage::ledger::targeting::device::DeviceContext;
 use serde_json::json;

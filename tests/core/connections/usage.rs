@@ -5,7 +5,7 @@ use engage::ledger::campaign::Change;
 use engage::ledger::campaign::options::OnRequest;
 use engage::ledger::model::command::{Attach, Departure, Visibility};
 use engage::ledger::model::engagement::{Engagement, Targets};
-use engage::ledger::model::ids::{DeviceId, GroupName};
+use engage::ledger::model::ids::GroupName;
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::ledger::model::version::Version;
@@ -428,24 +428,8 @@ fn full_ledger_still_follows_use() {
 }
 
 #[test]
-fn older_rules_get_plain_commands_and_an_upgrade_keeps_the_order() {
+fn upgrade_keeps_the_order_of_devices() {
     let mut harness = Harness::with_version(Version(12), Settings::default());
-    let (user, attach) = (harness.user.clone(), Attach { visibility: Visibility::Released, ..harness.hello("phone") });
-    let (device, connection) = (DeviceId::parse("phone").unwrap(), attach.connection);
-    let visible = |visibility| Command::Visible { user: user.clone(), device: device.clone(), connection, visibility };
-    let detach = |departure| Command::Detach { user: user.clone(), device: device.clone(), connection, departure };
-    let hidden = Command::Attach { user: user.clone(), attach: Attach { visibility: Visibility::Hidden, ..attach.clone() } };
-    for (newer, older) in [
-        (Command::AttachWithUse { user: user.clone(), attach, idle: Millis(5) }, hidden),
-        (
-            Command::Used { user: user.clone(), device: device.clone(), connection, visibility: Visibility::Visible },
-            visible(Visibility::Visible),
-        ),
-        (visible(Visibility::Released), visible(Visibility::Hidden)),
-        (detach(Departure::Unresponsive), detach(Departure::Lost)),
-    ] {
-        assert_eq!(newer.for_version(Version(12)), Some(older));
-    }
     harness.attach("phone");
     harness.attach("desktop");
     let settings = Settings { version: Version::NEWEST, ..harness.ledger.settings().clone() };

@@ -13,7 +13,7 @@ use engage::ledger::model::reply::PublishReply;
 use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::ledger::model::version::Version;
 use engage::ledger::model::view::Waits;
-use engage::ledger::targeting::query::{TargetingQuery, TargetingReply};
+use engage::ledger::reads::query::{TargetingQuery, TargetingReply};
 
 /// Returns a survey that must be shown at least a week after the previous one.
 fn survey(id: &str) -> Engagement {

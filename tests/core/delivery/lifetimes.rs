@@ -205,7 +205,7 @@ fn outcomes_include_answers_however_the_delivery_ends() {
 
 #[test]
 fn upgrade_changes_the_lifetime_of_new_deliveries_only() {
-    let mut harness = Harness::with_version(Version::RELEASED, Settings::default());
+    let mut harness = Harness::with_version(Version::FIRST, Settings::default());
     harness.attach("phone");
     harness.close("phone");
     harness.advance(23 * HOUR);
@@ -220,7 +220,7 @@ fn upgrade_changes_the_lifetime_of_new_deliveries_only() {
 
 #[test]
 fn settings_have_the_same_effect_after_a_log_round_trip() {
-    for version in [Version::RELEASED, Version::NINTH, Version::NEWEST] {
+    for version in [Version::FIRST, Version::NINTH, Version::NEWEST] {
         let settings = Settings {
             version,
             outcomes_keep: Millis(77_000),
@@ -230,7 +230,7 @@ fn settings_have_the_same_effect_after_a_log_round_trip() {
         };
         for command in [Command::take_over(settings.clone()), Command::Upgrade { settings }] {
             let read: Command = postcard::from_bytes(&postcard::to_vec(&command).unwrap()).unwrap();
-            for before in [Version::RELEASED, Version::NEWEST] {
+            for before in [Version::FIRST, Version::NEWEST] {
                 let mut ledgers = [Ledger::default(), Ledger::default()];
                 for (ledger, command) in ledgers.iter_mut().zip([command.clone(), read.clone()]) {
                     let settings = Settings { version: before, ..Settings::default() };

@@ -128,7 +128,7 @@ fn late_answer_is_kept_unless_completed_reset_deleted_or_erased() {
         harness.apply(Command::Reset { user: user("u1"), id: id() });
     };
     check(&reset, "unknown", "");
-    assert_eq!(after(Version::SEVENTH, &|harness| drop(harness.withdraw("nps"))), ("Withdrawn 0/3 None".to_owned(), String::new()));
+    assert_eq!(after(Version::SEVENTH, &|harness| drop(harness.withdraw("nps"))).1, "", "rules 7 stored no late answer");
 }
 
 #[test]
@@ -265,18 +265,4 @@ fn hello_applies_acks_then_dismissals_then_offers() {
     assert_eq!(acks.iter().map(confirmed).collect::<Vec<_>>(), ["InProgress 1/3", "Dismissed 1/3 yours"]);
     assert_eq!(effects, ["phone: caught up"]);
     assert_eq!(responses(&harness), ["Dismissed 1 [9]"]);
-}
-
-#[test]
-fn commands_are_downgraded_for_older_rules() {
-    let harness = respondent(Version::NEWEST);
-    let (user, by, key) = (harness.user.clone(), harness.by("phone"), harness.key("nps"));
-    let downgraded = |ack| Command::Ack { user: user.clone(), by: by.clone(), ack }.for_version(Version::SEVENTH).unwrap();
-    let (plain, closed) = (harness.build_ack("nps", 1, Some("[9]")), dismissal(&harness, 1, "[9]"));
-    let revised = Ack { revision: 2, ..plain.clone() };
-    assert_eq!(downgraded(revised.clone()), Command::Ack { user: user.clone(), by: by.clone(), ack: plain.clone() });
-    let data = plain.data.clone().unwrap();
-    assert_eq!(downgraded(closed.clone()), Command::DismissWithData { user: user.clone(), by: by.clone(), key, data });
-    let hello = |acks| Command::Attach { user: user.clone(), attach: Attach { acks, ..harness.hello("phone") } };
-    assert_eq!(hello(vec![revised, closed]).for_version(Version::SEVENTH), Some(hello(vec![plain])));
 }

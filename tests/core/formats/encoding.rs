@@ -3,17 +3,16 @@
 use crate::harness::*;
 use bytes::Bytes;
 use engage::interfaces::session::{AttachRefused, Attempt, DeviceMessage, Item, NewToken, ToEdge, ToOwner};
-use engage::ledger::campaign::tags::Tags;
 use engage::ledger::model::command::{Ack, Attach, By, Departure, Greeting, Key, Visibility};
 use engage::ledger::model::effect::{Action, CloseReason, Effect, WithdrawReason};
 use engage::ledger::model::engagement::{Engagement, Payload, Scope};
 use engage::ledger::model::ids::{DeviceId, EngagementId, ShardId, WindowId};
 use engage::ledger::model::reply::{AckReply, AttachReply, Confirm, EndState, ExceededLimit, PublishReply, State};
 use engage::ledger::model::time::LedgerTime;
-use engage::ledger::model::version::Version;
 use engage::ledger::model::view::{Counts, DeliveryView, EngagementView, UserView};
 use engage::ledger::model::window::Window;
 use engage::ledger::outcomes::outcome::{CursorExpired, NoticeOutcome, Outcome, OutcomeKind, Reason};
+use engage::ledger::targeting::tags::Tags;
 use engage::ledger::{Applied, Command, Reply};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -123,7 +122,6 @@ fn owner_to_edge_messages_round_trip() {
         Item::NotNow,
         Item::NotTaken { number: u64::MAX },
         Item::Notice { id: id(), payload: data().unwrap(), at: LedgerTime(3) },
-        Item::Renew { expires_at_ms: 4 },
         Item::NewToken(new_token()),
     ];
     for why in [AttachRefused::TooManyDevices, AttachRefused::Full, AttachRefused::Replaced, AttachRefused::Overloaded] {
@@ -146,7 +144,7 @@ fn edge_to_owner_messages_round_trip() {
     let ack = Ack::new(id(), window(), 2, data());
     let said = vec![
         DeviceMessage::Ack { ack: ack.clone(), number: 1 },
-        DeviceMessage::Dismiss { key: key.clone(), number: 2 },
+        DeviceMessage::dismiss(key.clone(), None),
         DeviceMessage::Visible(Visibility::Hidden),
         DeviceMessage::Seen(id()),
     ];
@@ -163,11 +161,7 @@ fn edge_to_owner_messages_round_trip() {
         departure: Departure::Lost,
     });
     assert_round_trip(&ToOwner::Posted { user: user.clone(), device: device.clone(), said });
-    assert_round_trip(&ToOwner::Renew { user: user.clone(), device: device.clone(), expires_at_ms: 8 });
-    let with_token = ToOwner::NewToken { user: user.clone(), device: device.clone(), token: new_token() };
-    assert_round_trip(&with_token);
-    assert_eq!(with_token.clone().for_version(Version::FOURTH), with_token);
-    assert_eq!(with_token.for_version(Version::THIRD), ToOwner::Renew { user, device, expires_at_ms: 4 });
+    assert_round_trip(&ToOwner::NewToken { user, device, token: new_token() });
 }
 
 #[test]

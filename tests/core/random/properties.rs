@@ -3,11 +3,9 @@
 
 use crate::connections::show_on::{context, mobile_only};
 use crate::formats::recordings::record::Capture;
-use crate::harness::RELEASED_VERSIONS;
 use crate::seeded::seeded;
 use bytes::Bytes;
 use engage::ledger::campaign::registry::CampaignFilter;
-use engage::ledger::campaign::tags::Tags;
 use engage::ledger::campaign::totals::Totals;
 use engage::ledger::campaign::{Audience, CampaignSpec, Change};
 use engage::ledger::merge::MergeStep;
@@ -21,6 +19,7 @@ use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::ledger::model::version::Version;
 use engage::ledger::model::view::MergeView;
 use engage::ledger::outcomes::outcome::{Outcome, OutcomeKind};
+use engage::ledger::targeting::tags::Tags;
 use engage::ledger::{Applied, Command, Ledger, Reply};
 use proptest::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};
@@ -56,19 +55,6 @@ pub enum Step {
 }
 
 impl Step {
-    /// Returns the first rule version that has the step's command.
-    fn version(&self) -> Version {
-        match self {
-            Step::Use { .. } | Step::Release { .. } | Step::MissProbe { .. } => USE_REPORTS,
-            Step::Archive { .. } => Version::NINTH,
-            Step::End { .. } | Step::ResponseStore { .. } | Step::Defer { .. } => Version::SEVENTH,
-            Step::Campaign { .. } | Step::TakeBack { .. } | Step::Pause { .. } | Step::List { .. } | Step::SignOut { .. } => {
-                Version::SECOND
-            }
-            _ => Version::RELEASED,
-        }
-    }
-
     /// Returns this step with the first user as its subject.
     pub fn for_first_user(&self) -> Step {
         let mut step = self.clone();
@@ -131,9 +117,9 @@ pub fn steps() -> impl Strategy<Value = Vec<Step>> {
     prop::collection::vec(step, 1..120)
 }
 
-/// Chooses the newest rules or those of a release, which a cluster uses while it is being upgraded.
+/// Chooses the newest rules or those that a cluster uses while it is being upgraded.
 fn versions() -> impl Strategy<Value = Version> {
-    prop_oneof![Just(Version::NEWEST), prop::sample::select(RELEASED_VERSIONS)]
+    prop::sample::select(&[Version::NEWEST, Version::OLDEST_SERVED][..])
 }
 
 /// Returns small limits, so that random runs reach all of them.
@@ -155,11 +141,6 @@ pub fn settings() -> Settings {
         ..Settings::default()
     }
 }
-
-/// The bits of an engagement's `kind` that select fields of rule version 1.
-const ORIGINAL_FIELD_BITS: u16 = 0xff;
-/// The first rule version that follows the use of devices.
-const USE_REPORTS: Version = Version(13);
 /// The campaign with a long window.
 const LASTING_ID: u8 = 7;
 /// Long enough for a cleanup scan to start and finish.
@@ -297,8 +278,6 @@ impl World {
 
     pub fn run_step(&mut self, step: &Step) -> Vec<Applied> {
         match *step {
-            // A leader never proposes a command that the shard's rules cannot decode.
-            _ if self.ledger.settings().version < step.version() => Vec::new(),
             Step::Publish { user, id, kind } => self.publish(user, id, kind),
             Step::Attach { user, device, kind } => self.attach(user, device, kind),
             Step::Detach { user, device, lost } => self.detach(user, device, if lost { Departure::Lost } else { Departure::Closed }),
@@ -552,9 +531,7 @@ impl World {
     }
 
     fn publish(&mut self, user: u8, id: u8, kind: u16) -> Vec<Applied> {
-        let version = self.ledger.settings().version;
-        let kind = if version == Version::RELEASED { kind & ORIGINAL_FIELD_BITS } else { kind };
-        let is_mobile = version >= Version::EIGHTH && kind.is_multiple_of(11);
+        let is_mobile = kind.is_multiple_of(11);
         let engagement = Arc::new(if is_mobile { mobile_only(engagement(id, kind)) } else { engagement(id, kind) });
         let tried = self.ledger.try_publish(&user_id(user), &engagement, LedgerTime(self.now));
         self.ledger.check().unwrap();
@@ -596,7 +573,7 @@ impl World {
             context: if device % 2 == 1 { context("ios") } else { Default::default() },
             ..Attach::new(device_id(device), connection)
         };
-        let reports_use = self.ledger.settings().version >= USE_REPORTS && kind >> 14 > 0;
+        let reports_use = kind >> 14 > 0;
         let command = match reports_use {
             true => Command::AttachWithUse { user: user_id(user), attach, idle: Millis(u64::from(kind >> 10 & 3) * 6_000) },
             false => Command::Attach { user: user_id(user), attach },
@@ -636,12 +613,8 @@ impl World {
         all
     }
 
-    /// Applies a command in the form that a leader would propose, and checks the invariants.
+    /// Applies a command, and checks the invariants.
     fn commit(&mut self, command: Command) -> Applied {
-        let command = match command {
-            Command::Takeover { .. } => command,
-            _ => command.for_version(self.ledger.settings().version).expect("the rule version has this command"),
-        };
         self.capture.push(LedgerTime(self.now), &command);
         let applied = self.ledger.apply(command, LedgerTime(self.now));
         self.ledger.check().unwrap();

@@ -101,7 +101,7 @@ mod tests {
         with_data.data = Some(Payload("{\"a\":1}".into()));
         let said = vec![
             DeviceMessage::Ack { ack: with_data, number: 7 },
-            DeviceMessage::Dismiss { key: Key { id: ack("b").id, window: ack("b").window }, number: 8 },
+            DeviceMessage::dismiss(Key { id: ack("b").id, window: ack("b").window }, None),
             DeviceMessage::Visible(Visibility::Hidden),
             DeviceMessage::Seen(EngagementId::parse("flash").unwrap()),
         ];

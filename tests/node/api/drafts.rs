@@ -67,22 +67,6 @@ async fn launch_changes_only_the_draft_flag() {
 }
 
 #[tokio::test]
-async fn launch_by_an_older_client_keeps_the_fields_that_it_leaves_out() {
-    for (more, is_kept) in
-        [(json!({}), true), (json!({"name": "Edited"}), false), (json!({"goal": null}), false), (json!({"draft": true}), false)]
-    {
-        let campaign = Campaign::start(experiment()).await;
-        let mut expected = definition(&campaign).await;
-        expected.as_object_mut().unwrap().remove("draft");
-        let mut settings = more.clone();
-        settings["engagement"] = json!({"payload": experiment()["engagement"]["payload"]});
-        let is_warned = campaign.put(settings).await.ok(200)["warnings"].to_string().contains("the launch keeps");
-        let saved = definition(&campaign).await;
-        assert_eq!([is_warned, saved == expected, saved["variants"].is_array()], [is_kept; 3], "{more}: {saved}");
-    }
-}
-
-#[tokio::test]
 async fn test_is_repeatable_and_leaves_no_results() {
     let campaign = Campaign::start(json!({"draft": true, "percent": 0, "trigger": {"event": "never"}})).await;
     let (api, ann) = (&campaign.api, campaign.user().await);

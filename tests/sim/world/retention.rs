@@ -6,7 +6,7 @@
 use engage::ledger::Ledger;
 use engage::ledger::model::ids::ShardId;
 use engage::ledger::model::time::LedgerTime;
-use engage::ledger::targeting::query::{TargetingQuery, TargetingReply};
+use engage::ledger::reads::query::{TargetingQuery, TargetingReply};
 use engage::tools::history::key::Key;
 use engage::util::clock;
 use rand::SeedableRng;

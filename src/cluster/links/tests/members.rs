@@ -21,8 +21,8 @@ async fn unseen_member_only_lowers_the_cluster_version() {
     // Accepts connections but never responds.
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     one.links.know(NodeId(3), silent.local_addr().unwrap().to_string());
-    assert_eq!((one.links.version(), two.links.version()), (Version::RELEASED, Version::NEWEST));
-    assert_eq!([2, 3].map(|node| one.links.version_of(NodeId(node))), [Version::NEWEST, Version::RELEASED]);
+    assert_eq!((one.links.version(), two.links.version()), (Version::OLDEST_SERVED, Version::NEWEST));
+    assert_eq!([2, 3].map(|node| one.links.version_of(NodeId(node))), [Version::NEWEST, Version::OLDEST_SERVED]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

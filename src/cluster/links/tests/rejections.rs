@@ -8,10 +8,10 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
 use super::super::handshake::{HandshakeError, Proven};
-use super::super::hello::{PREFIX_BYTES, Role};
+use super::super::hello::{PREFIX_BYTES, Role, VERSION};
 use super::super::*;
 use super::support::{Forged, Node, SOON, config, pair, reserve_port, skip_long_timeout, until};
-use crate::cluster::known_disks::{DiskState, HistorySupport, OnlyMember};
+use crate::cluster::known_disks::{DiskState, OnlyMember};
 use crate::cluster::run_history::RunHistory;
 use crate::cluster::testing::Logged;
 use crate::interfaces::network::IdentityRejection;
@@ -133,7 +133,7 @@ async fn copy_that_overtook_its_original_is_rejected() {
         let (copy, member) = (config(copied), config(member));
         let (copy_id, member_id, disks) = (copy.me, member.me, Arc::clone(&member.disks));
         let original = DiskState { run: EdgeId(10), began_at: 1, sync_count: 60 };
-        disks.admit(copy_id, original, HistorySupport::Recorded);
+        disks.admit(copy_id, original);
         let mut history = RunHistory::default();
         [(original.run, 1), (EdgeId(11), 20), (copy.run, 400)].into_iter().for_each(|(run, began_at)| history.add(run, began_at));
         copy.disks.count_own(Arc::new(AtomicU64::new(400)));
@@ -157,7 +157,7 @@ fn diverged(node: u64, seen: &[u64]) -> Node {
     config.disks.count_own(Arc::new(AtomicU64::new(400)));
     config.disks.set_history(history);
     for other in seen {
-        config.disks.admit(NodeId(*other), DiskState { run: EdgeId(10), began_at: 1, sync_count: 60 }, HistorySupport::Recorded);
+        config.disks.admit(NodeId(*other), DiskState { run: EdgeId(10), began_at: 1, sync_count: 60 });
     }
     Node::start_at(config, address)
 }
@@ -284,9 +284,11 @@ fn prefix(newest: u16, oldest: u16, len: u16) -> [u8; PREFIX_BYTES] {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn hello_with_bad_version_or_length_is_rejected() {
     let node = node();
-    for (hello, rejection) in
-        [(prefix(u16::MAX, u16::MAX - 1, 0), LinkRejection::Version), (prefix(1, 1, u16::MAX), LinkRejection::TooLong)]
-    {
+    for (hello, rejection) in [
+        (prefix(u16::MAX, u16::MAX - 1, 0), LinkRejection::Version),
+        (prefix(12, 1, 0), LinkRejection::Version),
+        (prefix(1, 1, u16::MAX), LinkRejection::TooLong),
+    ] {
         let mut stream = TcpStream::connect(node.address).await.unwrap();
         stream.write_all(&hello).await.unwrap();
         let mut response = Vec::new();
@@ -366,7 +368,7 @@ async fn acceptor_without_the_secret_is_not_trusted() {
     assert_ne!(stream.read(&mut hello).await.unwrap(), 0);
     let mut challenge = [0; 48];
     challenge[..8].copy_from_slice(b"engage\x00L");
-    challenge[8] = 1;
+    challenge[8..10].copy_from_slice(&VERSION.to_le_bytes());
     stream.write_all(&challenge).await.unwrap();
     let mut proof = [0; 32];
     stream.read_exact(&mut proof).await.unwrap();

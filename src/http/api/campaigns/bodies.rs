@@ -94,7 +94,7 @@ pub struct CampaignBody {
     /// response to a GET of this campaign, and only if there are any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub held_by_cap: Option<u64>,
-    /// Number of stored responses. `null` until an upgrade from a version without the response store has finished.
+    /// Number of stored responses.
     pub responses: Option<u64>,
     pub totals: TotalsBody,
     /// `true` for a dry run, which changes nothing.
@@ -332,7 +332,7 @@ fn to_body(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignBod
         archived_at: campaign.archived_at().map(|at| at.0),
         blocked_by,
         held_by_cap: None,
-        responses: storage.responses_of(&campaign),
+        responses: Some(storage.responses_of(&campaign)),
         totals: TotalsBody::new(totals, storage.imports_of(&campaign)),
         dry_run: None,
     }

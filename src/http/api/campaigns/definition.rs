@@ -214,7 +214,7 @@ mod tests {
     use crate::ledger::model::ids::EngagementId;
     use crate::ledger::model::time::LedgerTime;
     use crate::ledger::model::version::Version;
-    use crate::protocol::api::campaign::{FIELDS, complete_launch, read};
+    use crate::protocol::api::campaign::{FIELDS, read};
     use crate::services::campaigns::Storage;
 
     type Body = Map<String, Value>;
@@ -311,19 +311,6 @@ mod tests {
             for (version, known_count) in [(Version::SEVENTH, 5), (Version::EIGHTH, 9)] {
                 assert!(spec.version() > version || count <= known_count, "{version:?} cannot decode {count} fields: {body:?}");
             }
-        }
-    }
-
-    #[test]
-    fn launch_by_a_released_client_keeps_every_field() {
-        let sent_by_0_2_0 = ["engagement", "audience", "starts_at", "ends_at", "stop_after", "name", "percent", "trigger", "record"];
-        for mut body in examples() {
-            body.insert("draft".to_owned(), json!(true));
-            let draft = parse(&body);
-            body.retain(|name, _| sent_by_0_2_0.contains(&name.as_str()));
-            let sent = parse(&body);
-            let completed = complete_launch(&serde_json::to_vec(&body).unwrap(), &sent, &draft);
-            assert_eq!(completed.map_or(sent, |(spec, _)| spec), draft.launched());
         }
     }
 }

@@ -30,7 +30,7 @@ impl Comparison<'_> {
         let campaign = &self.before.campaign;
         let mut faults = order_warnings(self.before, self.spec);
         let mut layouts = self.campaigns.layouts(campaign).await?;
-        // An owner under older rules reports no variants.
+        // A campaign that was saved under old rules has no stored layouts of its variants.
         layouts.record_spec(campaign.spec(), campaign.content_revision, campaign.created_at);
         let old_map = layouts.pair().0;
         let has_new_layout = layouts.record_spec(self.spec, campaign.revision + 1, campaign.created_at);

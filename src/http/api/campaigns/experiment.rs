@@ -78,7 +78,7 @@ pub struct VariantResult {
 pub async fn get(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let campaign = find(&api, &campaigns, &request).await?;
     let (arms, crossed) = try_join(campaigns.arms(&campaign), campaigns.crossed(&campaign)).await?;
-    Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(ExperimentBody::new(&campaign, &arms, crossed.unwrap_or(0))))
+    Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(ExperimentBody::new(&campaign, &arms, crossed)))
 }
 
 /// Returns the campaign in the path, which must have an experiment.

@@ -12,18 +12,17 @@ use crate::http::middleware::{audit, warnings};
 use crate::http::problem::Problem;
 use crate::http::request::input;
 use crate::http::spec::openapi::{enums, schemas};
-use crate::http::state::{Api, CallError};
+use crate::http::state::Api;
 use crate::ledger::campaign::CampaignState;
 use crate::ledger::model::command::ImportChange;
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::reply::ImportReply;
 use crate::ledger::model::time::{LedgerTime, Millis};
-use crate::ledger::model::version::Version;
 use crate::ledger::{Command, Reply};
 use crate::protocol::api::campaign::{self, FinishedUser};
 use crate::protocol::api::fields::BodyError;
 use crate::protocol::code::Code;
-use crate::services::audiences::{self, SampleError};
+use crate::services::audiences;
 use crate::services::campaigns::{CampaignError, Campaigns};
 use crate::util::clock;
 
@@ -105,7 +104,6 @@ pub(crate) async fn mark(
     let body = read(&api, &request, payload, Size::BulkPublish).await?;
     let now = LedgerTime(clock::cluster_ms());
     let (items, is_undo) = campaign::finished(&body, now.plus(CLOCK_SKEW_MAX))?;
-    api.require_version(Version::IMPORTS).await?;
     if campaigns.get(&id).await.map_err(|error| to_problem(&api, error))?.campaign.state(now) == CampaignState::Ended {
         return Err(to_problem(&api, CampaignError::Ended));
     }
@@ -137,11 +135,7 @@ pub(crate) async fn mark(
 
 async fn count_known(api: &Api, items: &[Result<FinishedUser, BodyError>]) -> Result<usize, Problem> {
     let ids: BTreeSet<String> = items.iter().flatten().map(|item| item.user.to_string()).collect();
-    match audiences::known_ids(api.read.as_ref(), &ids).await {
-        Ok(matches) => Ok(matches.len()),
-        Err(SampleError::Unsupported) => Err(api.unavailable(CallError::TooNew)),
-        Err(SampleError::Read(error)) => Err(error.into()),
-    }
+    Ok(audiences::known_ids(api.read.as_ref(), &ids).await?.len())
 }
 
 /// The CLI and the console recognise this warning by its first word, and replace it with one for all their batches.

@@ -9,7 +9,6 @@ use crate::http::problem::Problem;
 use crate::http::request::input::{self, Query};
 use crate::http::state::Api;
 use crate::interfaces::{Read, ReadError};
-use crate::ledger::model::version::Version;
 use crate::ledger::responses::Response;
 use crate::ledger::responses::question_map::QuestionMap;
 use crate::services::campaigns::contacts;
@@ -66,11 +65,7 @@ impl Included {
             columns.retain(|column| !(*column == Column::Topics && is_spreadsheet && topics.is_empty()));
             map.topics = Some(topics.try_into().map_err(|_| ReadError)?);
         }
-        let included = Included { columns, map, read: Arc::clone(&api.read) };
-        if included.has_contacts() {
-            api.require_version(Version::RESULT_QUERIES).await?;
-        }
-        Ok(included)
+        Ok(Included { columns, map, read: Arc::clone(&api.read) })
     }
 
     /// Returns whether the export has the users' names or addresses.

@@ -24,8 +24,6 @@ use crate::protocol::code::Code;
 use crate::services::campaigns::{CampaignError, Campaigns, is_survey};
 use crate::util::{blocking, clock};
 
-const LONG_LINKS_WARNING: &str = "these links may be too long for a mail tool, because an upgrade is not finished; hint: create them again ten minutes after the last node was upgraded";
-
 /// The links, in request order.
 #[derive(Serialize, ToSchema)]
 pub struct Links {
@@ -80,14 +78,11 @@ pub async fn create(
     if state == CampaignState::Ended {
         return Err(to_problem(&api, CampaignError::Ended));
     }
-    campaigns.require_request_rules().await.map_err(|error| to_problem(&api, error))?;
-    let is_short = campaigns.accepts_short_links().await?;
     let mut all_warnings = obstacles(&campaign, state);
     all_warnings.extend(event_values_warning(campaign.spec(), lifetime));
-    all_warnings.extend((!is_short).then(|| LONG_LINKS_WARNING.to_owned()));
     warnings::warn(&request, all_warnings);
 
-    let invitation = Invitation { campaign: id, campaign_number: campaign.number, lifetime, is_short };
+    let invitation = Invitation { campaign_number: campaign.number, lifetime };
     let (keys, public_url, now_ms) = (api.signing_keys()?, api.public_url.clone(), clock::cluster_ms());
     let sign = move |user: &UserId| {
         let token = keys.sign_link(user, &invitation, now_ms);

@@ -80,7 +80,7 @@ pub(crate) fn to_problem(api: &Api, error: CampaignError) -> Problem {
         CampaignError::NotFound => Code::NotFound,
         CampaignError::Ended => Code::CampaignEnded,
         CampaignError::InUse => Code::InUse,
-        CampaignError::Full | CampaignError::TooManyStored | CampaignError::TooManyLayouts => Code::TooMany,
+        CampaignError::Full | CampaignError::TooManyStored => Code::TooMany,
         CampaignError::PreconditionFailed => Code::PreconditionFailed,
         CampaignError::TooManyValues => return Problem::new(Code::BadRequest, error.to_string()).field("by"),
         CampaignError::TooManyGroups => return Problem::new(Code::BadRequest, error.to_string()).field("interval"),

@@ -4,10 +4,8 @@ use actix_web::http::StatusCode;
 use actix_web::{HttpMessage as _, HttpRequest, HttpResponse, web};
 use rand::RngExt as _;
 
-use crate::ledger::campaign::revisions::{Edit, Precondition};
+use crate::ledger::campaign::revisions::Edit;
 use crate::ledger::campaign::{Change, Fixed};
-use crate::ledger::model::version::Version;
-use crate::ledger::targeting::recorded::EVENT_PREFIX;
 use crate::protocol::api::campaign;
 use crate::services::campaigns::{CampaignError, Campaigns, PutOutcome};
 use crate::util::rng::rng;
@@ -15,10 +13,10 @@ use crate::util::rng::rng;
 use super::bodies::CampaignBody;
 use super::definition::Definition;
 use super::history::{entity_tag, precondition};
-use super::put_warnings::{PutWarnings, kept_warning};
+use super::put_warnings::PutWarnings;
 use super::{Size, read, to_problem};
+use crate::http::middleware::audit;
 use crate::http::middleware::auth::Caller;
-use crate::http::middleware::{audit, warnings};
 use crate::http::problem::Problem;
 use crate::http::request::input::{self, Run};
 use crate::http::spec::openapi::schemas;
@@ -66,23 +64,11 @@ pub async fn put(
     if let Some(before) = edited {
         campaign::inherit_tuning(&body, &mut spec, before.campaign.spec());
     }
-    let draft = edited.map(|before| &before.campaign).filter(|before| before.spec().options.is_draft);
-    let is_launch = draft.is_some() && !spec.options.is_draft;
-    if let Some(draft) = draft.filter(|_| is_launch && precondition == Precondition::None)
-        && let Some((completed, kept)) = campaign::complete_launch(&body, &spec, draft.spec())
-    {
-        spec = completed;
-        warnings::warn_in_header(&request, kept_warning(&kept));
-    }
+    let is_launch = edited.is_some_and(|before| before.campaign.spec().options.is_draft) && !spec.options.is_draft;
     if let Some(before) = edited
         && campaigns.is_fixed(before, Fixed::Steps).await?
     {
         campaign::inherit_steps(&body, &mut spec, before.campaign.spec());
-    }
-    // Older rules would record an attribute of that name.
-    let recorded = edited.map_or(&[][..], |before| &before.campaign.spec().options.record);
-    if spec.options.record.iter().any(|name| name.starts_with(EVENT_PREFIX) && !recorded.contains(name)) {
-        api.require_version(Version::EVENT_VALUES).await?;
     }
     let mut warnings = PutWarnings { campaigns: &campaigns, request: &request, before: before.as_ref(), faults, others: Vec::new() };
     warnings.check(&api, &spec).await?;

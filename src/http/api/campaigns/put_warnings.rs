@@ -75,14 +75,6 @@ impl PutWarnings<'_> {
     }
 }
 
-/// Returns the warning for a launch that keeps the fields which it left out.
-pub(super) fn kept_warning(fields: &[&str]) -> String {
-    format!(
-        "the launch keeps the draft's `{}`, which the request left out; hint: upgrade the client, or send null to remove a field",
-        fields.join("`, `")
-    )
-}
-
 /// Returns the warning for an edit that restarts a campaign by leaving out the limit that ended it. Raising the limit
 /// is the intended way to restart.
 fn restart_warning(before: &Campaign, after: &Campaign) -> Option<Fault> {
@@ -111,11 +103,10 @@ fn eviction_warning(evicted: Option<&EngagementId>, stored_count: usize) -> Opti
 }
 
 /// Returns the warning for a PUT that replaces a deleted campaign.
-fn replacement_warning(response_count: Option<u64>) -> String {
+fn replacement_warning(response_count: u64) -> String {
     let removed = match response_count {
-        Some(1) => "its 1 response is".to_owned(),
-        Some(count) => format!("its {count} responses are"),
-        None => "its results are".to_owned(),
+        1 => "its 1 response is".to_owned(),
+        count => format!("its {count} responses are"),
     };
     format!("this campaign replaces a deleted campaign with the same ID, and {removed} removed")
 }

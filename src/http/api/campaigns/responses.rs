@@ -17,7 +17,6 @@ use crate::ledger::campaign::Campaign;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
 use crate::ledger::responses::Response;
 use crate::ledger::responses::filter::{ANSWER_PREFIX, ResponseFilter};
 use crate::ledger::responses::summary::{ATTRIBUTES_MAX, PageCursor};
@@ -263,9 +262,6 @@ pub(super) async fn select(
 ) -> Result<(Arc<Campaign>, Selection), Problem> {
     let (id, range) = (input::campaign(request)?, query.time_range()?);
     let condition = query.text("match").map(targeting::condition_parameter).transpose()?;
-    if condition.as_ref().is_some_and(|condition| condition.version() >= Version::RESULT_QUERIES) {
-        api.require_version(Version::RESULT_QUERIES).await?;
-    }
     let campaign = campaigns.settings(&id).await.map_err(|error| to_problem(api, error))?;
     // Results should not count a person twice while the owner has yet to mark a merged ID's response.
     if let Some(merges) = request.app_data::<web::Data<Merges>>() {
@@ -274,7 +270,6 @@ pub(super) async fn select(
     let mut map = campaigns.question_map(&campaign).await?;
     if by == Some(BY_TOPIC) || condition.as_ref().is_some_and(|condition| condition.names().contains(BY_TOPIC)) {
         let (_, topics) = topics::load(api).await?;
-        api.require_version(topics::version_of(&topics)).await?;
         if topics.is_empty() {
             warnings::warn_in_header(request, "the team has no topics; hint: define them with PUT /v1/topics".to_owned());
         }

@@ -69,7 +69,7 @@ pub struct SummaryGroup {
 /// The responses that a tour has stored with `record_stops`.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct TourSummary {
-    /// Number of responses that these counts cover. A shard whose owner is older than 0.7.0 adds none.
+    /// Number of responses that these counts cover.
     pub users: u64,
     pub completed: u64,
     pub dismissed: u64,

@@ -232,10 +232,6 @@ pub async fn serve() -> HttpResponse {
     HttpResponse::Ok().insert_header((CONTENT_TYPE, "application/json")).body(text().clone())
 }
 
-// Names of released versions.
-#[doc(hidden)]
-pub use self::enums as words;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -11,10 +11,6 @@ use utoipa::{IntoParams, ToSchema};
 
 use super::enums;
 
-// Names of released versions.
-#[doc(hidden)]
-pub use crate::http::api::campaigns::definition::Definition as Campaign;
-
 /// An engagement and its delivery options. `null` is the same as omitting a field, except for `payload`.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -561,7 +557,3 @@ pub struct OutcomeEvent {
     #[schema(schema_with = enums::json_text, required = true)]
     data: String,
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use Quotas as Goals;

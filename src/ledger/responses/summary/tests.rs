@@ -3,8 +3,7 @@
 use serde_json::json;
 
 use super::*;
-use crate::ledger::model::{Payload, UserId, Version, WindowId};
-use crate::ledger::responses::query::ResponseQuery;
+use crate::ledger::model::{Payload, UserId, WindowId};
 use crate::ledger::responses::questions::Question;
 use crate::ledger::responses::{ResponseKey, ResponseRecord};
 
@@ -165,18 +164,4 @@ fn rarest_values_count_as_missing_beyond_the_limits() {
         tally.keep_frequent_values(values_max, groups_max);
         assert_eq!(responses_by_value(&tally), json!([[null, 2], ["de", 1], ["zh-Hans", 2]]));
     }
-}
-
-#[test]
-fn older_owner_is_not_asked_to_group_by_a_question() {
-    // Whether the owner gets the query whose result is cached, and the other one.
-    let is_sent = |by: &str, version: Version| {
-        let spec = SummarySpec { by: Some(by.to_owned()), ..spec(&json!([{"id": "q", "type": "rating"}])) };
-        let cached = ResponseQuery::Tally { spec: spec.clone(), changed_since: None, after: None };
-        [cached, ResponseQuery::Summary { spec, after: None }].map(|query| query.for_version(version).is_some())
-    };
-    assert_eq!(is_sent("answer.q", Version::NINTH), [false, false]);
-    assert_eq!(is_sent("$lang", Version::NINTH), [false, true]);
-    assert_eq!(is_sent("plan", Version::NINTH), [true, true]);
-    assert_eq!(is_sent("answer.q", Version::TENTH), [true, true]);
 }

@@ -299,7 +299,7 @@ impl Delivery {
         self.closes_at.plus(lifetime.min(carry))
     }
 
-    /// Returns when the `ttl` expires, even if that is after the window closes. `None` before rule version 3.
+    /// Returns when the `ttl` expires, even if that is after the window closes. `None` under rule version 1.
     pub fn ttl_ends_at(&self, version: Version) -> Option<LedgerTime> {
         let ttl = self.content.ttl().filter(|_| version.ttl_ends_shown_delivery() && !mutant!(TtlSparesTheScreen))?;
         Some(self.published_at.plus(ttl))
@@ -516,11 +516,10 @@ impl Delivery {
     /// Returns the delivery's settled record.
     pub fn to_settled(&self, ending: &Ending, context: &Context<'_>) -> Settled {
         let is_seen = self.is_seen() || ending.state == State::Completed || ending.state == State::Dismissed;
-        let tracks_deliveries = context.settings.version.tracks_campaign_deliveries();
         let is_missed = ending.reason == Some(Reason::WindowClosed) && !is_seen;
         let counts = if context.settings.version.carries_unseen_deliveries() { !is_missed } else { is_seen };
         let may_be_carried = !self.content.has_own_window() && counts;
-        let campaign_number = self.content.campaign().filter(|_| tracks_deliveries);
+        let campaign_number = self.content.campaign();
         let ends_with_campaign = ending.state == State::Expired
             && self.expires_at == self.closes_at
             && self.closes_at <= context.at
@@ -565,7 +564,7 @@ impl Delivery {
     }
 
     fn fingerprint_to_record(&self, version: Version) -> u64 {
-        if self.content.revision() == 0 || !version.tracks_campaign_deliveries() {
+        if self.content.revision() == 0 {
             self.content.fingerprint()
         } else if version.records_revised_content() && !self.is_of_campaign() {
             tag_as_revised(self.content.fingerprint())

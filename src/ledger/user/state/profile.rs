@@ -171,7 +171,7 @@ impl User {
     /// Returns until when new deliveries wait for a merge in progress, which may bring the same engagements. The wait
     /// is limited to one lease in case the source shard does not respond.
     pub fn merge_wait_until(&self, settings: &Settings) -> Option<LedgerTime> {
-        let merges = self.profile.iter().filter(|_| settings.version.campaigns_wait_for_merge()).flat_map(|profile| &profile.merges);
+        let merges = self.profile.iter().flat_map(|profile| &profile.merges);
         merges.filter(|merge| matches!(merge.stage, Stage::Taking(_))).map(|merge| merge.at.plus(settings.lease)).max()
     }
 
@@ -222,7 +222,3 @@ impl User {
         self.profile.as_ref().and_then(|profile| profile.signed_out).is_some_and(|signed_out| issued_at < signed_out.before)
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::SIGN_OUT_RETENTION as SIGN_OUT_KEPT;

@@ -166,11 +166,11 @@ impl Settled {
 }
 
 /// Returns whether a record ends the other ID's copy: the user completed or dismissed it, or it was withdrawn.
-pub(crate) fn ends_other_copy(context: &Context<'_>, record: &Settled) -> bool {
+pub(crate) fn ends_other_copy(record: &Settled) -> bool {
     let is_withdrawn = record.state == State::Withdrawn
         && matches!(record.reason, Some(Reason::Publisher | Reason::ResponseDeleted))
         && !record.is_withdrawn_by_import();
-    record.state.is_done() || is_withdrawn && context.settings.version.withdrawal_survives_merge() && !mutant!(MergeBringsBack)
+    record.state.is_done() || is_withdrawn && !mutant!(MergeBringsBack)
 }
 
 pub(crate) fn is_blocking(context: &Context<'_>, record: &Settled) -> bool {

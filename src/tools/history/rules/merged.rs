@@ -67,7 +67,3 @@ fn users(what: &mut Event) -> Vec<&mut String> {
         _ => Vec::new(),
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::with_final_ids as as_one;

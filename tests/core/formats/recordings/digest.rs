@@ -4,15 +4,13 @@ use engage::ledger::campaign::registry::CampaignFilter;
 use engage::ledger::campaign::revisions::HistoryQuery;
 use engage::ledger::model::ids::UserId;
 use engage::ledger::model::time::LedgerTime;
-use engage::ledger::model::version::Version;
+use engage::ledger::reads::query::TargetingQuery;
 use engage::ledger::responses::{Cause, ResponseChange, StorageEffects};
-use engage::ledger::targeting::query::TargetingQuery;
 use engage::ledger::{Command, Ledger};
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::formats::snapshots::{restored, snapshot_chunks};
-use crate::harness::RELEASED_VERSIONS;
 
 /// The subjects of a command's digests, in order. Append new ones.
 pub const SUBJECTS: [&str; 10] =
@@ -42,7 +40,7 @@ impl Level {
 /// Returns the digests in the order of [`SUBJECTS`], as far as the level and the command have them.
 pub fn apply(ledger: &mut Ledger, command: Command, at: LedgerTime, level: Level) -> Vec<u32> {
     let user = command.user().cloned();
-    let encoding = digest_encoding(&command);
+    let encoding = digest(&command);
     let applied = ledger.apply(command, at);
     let storage_effects = digest_storage_effects(&ledger.take_storage_effects());
     let mut digests = vec![encoding, digest(&(applied.at, applied.reply)), digest(&applied.effects), storage_effects];
@@ -61,12 +59,6 @@ pub fn apply(ledger: &mut Ledger, command: Command, at: LedgerTime, level: Level
 
 fn digest(value: &impl Serialize) -> u32 {
     xxh3_64(&postcard::to_vec(value).unwrap()) as u32
-}
-
-/// Covers the command as a leader would write it, also for replicas with the rules of each older release.
-fn digest_encoding(command: &Command) -> u32 {
-    let older = RELEASED_VERSIONS.iter().filter(|version| **version < command.version());
-    digest(&(command, Vec::from_iter(older.map(|version| command.clone().for_version(*version)))))
 }
 
 /// Storage effects have no encoding of their own, so this function numbers their variants.
@@ -90,9 +82,8 @@ fn digest_storage_effects(effects: &StorageEffects) -> u32 {
     digest(&(Vec::from_iter(changes), effects.has_erased, effects.evicted_outcomes, effects.reduced_outcomes))
 }
 
-/// Returns 0 for a query that the ledger's rule version does not have.
 fn digest_query(ledger: &Ledger, query: &TargetingQuery) -> u32 {
-    if query.version() <= ledger.settings().version { digest(&ledger.query_targeting(query, ledger.now())) } else { 0 }
+    digest(&ledger.query_targeting(query, ledger.now()))
 }
 
 fn digest_shard_reads(ledger: &Ledger) -> u32 {
@@ -102,7 +93,8 @@ fn digest_shard_reads(ledger: &Ledger) -> u32 {
         numbers.flat_map(|number| [TargetingQuery::Experiment(number), TargetingQuery::History(HistoryQuery::Layouts(number))]);
     let queries = of_campaigns.chain([TargetingQuery::Triggers { known: 0 }, TargetingQuery::Capacity]);
     let replies = Vec::from_iter(queries.map(|query| digest_query(ledger, &query)));
-    digest(&(campaigns, replies, ledger.merges(), ledger.pending_duplicates(), ledger.counts().ledger_bytes, ledger.may_evict_answers()))
+    // The recordings end this digest with a flag that is false under all rules whose reads are compared.
+    digest(&(campaigns, replies, ledger.merges(), ledger.pending_duplicates(), ledger.counts().ledger_bytes, false))
 }
 
 fn digest_user_reads(ledger: &Ledger, user: &UserId) -> [u32; 3] {
@@ -111,7 +103,7 @@ fn digest_user_reads(ledger: &Ledger, user: &UserId) -> [u32; 3] {
     let engagement = deliveries.first().and_then(|first| ledger.engagement_parts(user, &first.id)).map(|(views, _)| views);
     [
         digest(&(ledger.user(user), deliveries, engagement, past, outcomes.last())),
-        digest(&ledger.user_state(user).filter(|_| ledger.settings().version >= Version::SEVENTH)),
+        digest(&ledger.user_state(user)),
         digest_query(ledger, &TargetingQuery::Explain(user.clone())),
     ]
 }

@@ -19,6 +19,17 @@ use crate::harness::RELEASED_VERSIONS;
 /// The reads among [`SUBJECTS`] that were changed on purpose, and are no longer compared.
 const CHANGED_READS: &[&str] = &[];
 
+/// The subjects that are compared under rules that only replay. No client or other node sees their replies and reads.
+const REPLAYED_SUBJECTS: &[&str] = &["effects", "storage effects", "snapshot", "due time"];
+
+fn is_compared(subject: &str, version: Version) -> bool {
+    if version < Version::OLDEST_SERVED {
+        return REPLAYED_SUBJECTS.contains(&subject);
+    }
+    // The replay compares the command's bytes instead. Recorded digests also cover its forms for older nodes.
+    subject != "encoding" && !CHANGED_READS.contains(&subject)
+}
+
 /// The commands of one ledger, which begins empty.
 #[derive(Serialize, Deserialize)]
 struct Sequence {
@@ -56,9 +67,13 @@ impl Entry {
 
     fn replay(&self, ledger: &mut Ledger) -> Result<(), String> {
         let command = self.decode().ok_or("cannot be decoded")?;
+        if postcard::to_vec(&command).unwrap() != self.command {
+            return Err("differs in: encoding".to_owned());
+        }
         let digests = catch_unwind(AssertUnwindSafe(|| digest::apply(ledger, command, self.at, self.level))).map_err(|_| "panics")?;
         let differing = (0..self.digests.len()).filter(|index| digests.get(*index) != self.digests.get(*index));
-        let subjects = Vec::from_iter(differing.map(|index| SUBJECTS[index]).filter(|subject| !CHANGED_READS.contains(subject)));
+        let version = ledger.settings().version;
+        let subjects = Vec::from_iter(differing.map(|index| SUBJECTS[index]).filter(|subject| is_compared(subject, version)));
         if subjects.is_empty() { Ok(()) } else { Err(format!("differs in: {}", subjects.join(", "))) }
     }
 }
@@ -117,5 +132,5 @@ fn replay_names_the_first_differing_command() {
     let mut sequence = record::record("idle".to_owned(), &vec![(LedgerTime(1), Command::Advance); 4]);
     assert_eq!(sequence.replay(), Ok(()));
     sequence.entries[2].at = LedgerTime(2);
-    assert_eq!(sequence.replay().unwrap_err(), "idle: command 2 under rules 1 differs in: reply, snapshot\n    at 2: Some(Advance)");
+    assert_eq!(sequence.replay().unwrap_err(), "idle: command 2 under rules 1 differs in: snapshot\n    at 2: Some(Advance)");
 }

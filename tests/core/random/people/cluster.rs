@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use engage::ledger::campaign::registry::CampaignFilter;
-use engage::ledger::campaign::sample::MemberQuery;
 use engage::ledger::campaign::{Audience, CampaignReply, Change};
 use engage::ledger::merge::MergeStep;
 use engage::ledger::model::effect::Effect;
@@ -15,13 +14,14 @@ use engage::ledger::model::reply::MergeReply;
 use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::ledger::model::version::Version;
 use engage::ledger::outcomes::outcome::Outcome;
+use engage::ledger::reads::query::{TargetingQuery, TargetingReply};
+use engage::ledger::reads::sample::MemberQuery;
 use engage::ledger::responses::deletion::{Deletion, Expiry};
 use engage::ledger::responses::question_map::QuestionMap;
 use engage::ledger::responses::questions::Question;
 use engage::ledger::responses::summary::{Counter, SummarySpec};
 use engage::ledger::responses::{PendingDuplicate, Response, ResponseKey};
 use engage::ledger::targeting::condition::Condition;
-use engage::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use engage::ledger::{Command, Ledger, Reply};
 use serde_json::{Value, json};
 

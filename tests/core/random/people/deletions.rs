@@ -13,9 +13,9 @@ use engage::ledger::model::ids::{ConnectionId, DeviceId, EngagementId, UserId, W
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::ledger::model::version::Version;
+use engage::ledger::reads::query::{TargetingQuery, TargetingReply};
 use engage::ledger::responses::Response;
 use engage::ledger::responses::deletion::Expiry;
-use engage::ledger::targeting::query::{TargetingQuery, TargetingReply};
 
 use super::answers::{data_of, serial_in, serial_of};
 use super::cluster::Cluster;

@@ -2,7 +2,7 @@
 //!
 //! A handshake takes no time. Both ends dial: the higher node ID to establish the link, and the lower one to knock.
 
-use engage::cluster::known_disks::{HistorySupport, KnownDisks};
+use engage::cluster::known_disks::KnownDisks;
 use engage::cluster::links::LinkRejection;
 use engage::cluster::links::admission::{Admission, Candidate, Denial, RejectingPeer};
 use engage::interfaces::network::LinkUp;
@@ -166,7 +166,7 @@ impl State {
             *count += 1;
             let up = LinkUp { node: other.0, link: *count, run: self.peers[&other].run, name: self.peers[&other].name.clone() };
             let peer = self.peers.get_mut(&process).expect("both ends of a new link are running");
-            peer.disks.admit(other.0, ends[index].disk, HistorySupport::Recorded);
+            peer.disks.admit(other.0, ends[index].disk);
             peer.admission.link_up(other.0);
             peer.linked.insert(other.0, other.1);
             self.queue.send(peer.address, due_us, Message::LinkUp(up));
