@@ -12,6 +12,7 @@ use super::{BackupError, BackupName, Draft, Fetcher, Location, Origin, Published
 use crate::config::BackupUrl;
 use crate::shard::backup::file::BackupHeader;
 use crate::telemetry::names;
+use crate::util::backoff::Backoff;
 use crate::util::clock;
 
 /// The destination is listed four times per interval, within these limits.
@@ -94,18 +95,17 @@ impl Scheduler {
     async fn run(mut self) {
         let mut leading = self.schedule.leading.clone();
         let poll_interval = (self.schedule.every / 4).clamp(POLL_INTERVAL_MIN, POLL_INTERVAL_MAX);
-        let mut retry_delay = poll_interval;
+        let mut backoff = Backoff::new(poll_interval, self.schedule.every.clamp(poll_interval, RETRY_DELAY_MAX));
         loop {
             let polled = self.poll().await;
             let delay = match &polled {
                 Ok(()) => {
-                    retry_delay = poll_interval;
+                    backoff.reset();
                     self.due_in().map_or(poll_interval, |due_in| due_in.min(poll_interval))
                 }
                 Err(error) if self.is_due() => {
                     counter!(names::BACKUP_FAILURES_TOTAL).increment(1);
-                    let delay = retry_delay;
-                    retry_delay = (delay * 2).min(self.schedule.every).min(RETRY_DELAY_MAX);
+                    let delay = backoff.next_bound();
                     error!(%error, retry_in_ms = delay.as_millis() as u64, "scheduled backup failed");
                     delay
                 }

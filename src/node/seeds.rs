@@ -27,6 +27,7 @@ use crate::cluster::meta::Settings;
 use crate::config::Config;
 use crate::interfaces::joining::Watcher;
 use crate::shard::{Home, Identity};
+use crate::util::backoff::Backoff;
 
 /// The timeout of a probe. It is short because a node with data can start without its seeds.
 const HANDSHAKE_TIMEOUT_MS: u64 = 500;
@@ -152,11 +153,11 @@ impl Seeds {
         directory: Arc<Directory>,
         roster: Arc<LinkRoster>,
     ) {
-        let mut backoff = BACKOFF_MIN;
+        let mut backoff = Backoff::new(BACKOFF_MIN, BACKOFF_MAX);
         let mut foreign_members = self.foreign_members.clone();
         loop {
             if !roster.is_any_member_missing(&directory) {
-                backoff = BACKOFF_MIN;
+                backoff.reset();
                 tokio::time::sleep(BACKOFF_MAX / 10).await;
                 continue;
             }
@@ -168,8 +169,7 @@ impl Seeds {
                     log_foreign_member(&mut foreign_members, host, &cluster_id);
                 }
             }
-            tokio::time::sleep(backoff).await;
-            backoff = (backoff * 2).min(BACKOFF_MAX);
+            tokio::time::sleep(backoff.next_bound()).await;
         }
     }
 }

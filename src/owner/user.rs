@@ -32,10 +32,11 @@ use crate::ledger::model::ids::{ConnectionId, DeviceId, UserId};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::{Applied, Command};
 use crate::telemetry::traces::Commit;
+use crate::util::backoff;
 
 /// Initial delay before retrying a command that the ledger must receive. Doubles with each retry.
-const RETRY_MS: u64 = 100;
-const RETRY_MAX_MS: u64 = 5_000;
+const RETRY_FIRST: Duration = Duration::from_millis(100);
+const RETRY_MAX: Duration = Duration::from_secs(5);
 /// After this many retries, a link that is up will have had free capacity.
 const REATTACH_TRIES_MAX: u32 = 12;
 
@@ -241,8 +242,7 @@ impl User {
     fn after_backoff(&mut self, tries: u32, context: &mut Context<Self>, action: impl FnOnce(&mut User) + 'static) {
         let epoch = self.epoch;
         self.retries += 1;
-        let wait_ms = RETRY_MS.saturating_mul(1 << tries.min(10)).min(RETRY_MAX_MS);
-        context.run_later(Duration::from_millis(wait_ms), move |user, context| {
+        context.run_later(backoff::exponential(RETRY_FIRST, RETRY_MAX, tries), move |user, context| {
             if user.epoch == epoch {
                 user.retries -= 1;
                 action(user);

@@ -1,10 +1,16 @@
-//! Exponential backoff with full jitter, so that callers that fail together do not retry together.
+//! Exponential backoff.
 
 use std::time::Duration;
 
 use rand::RngExt;
 
 use crate::util::rng::rng;
+
+/// Returns `first`, doubled for each earlier failure, but at most `longest`.
+#[must_use]
+pub fn exponential(first: Duration, longest: Duration, failed_count: u32) -> Duration {
+    first.saturating_mul(2_u32.saturating_pow(failed_count)).min(longest)
+}
 
 /// Computes retry delays from the number of failed attempts. The caller does the waiting.
 #[derive(Clone, Copy, Debug)]
@@ -23,12 +29,13 @@ impl Backoff {
 
     /// Records a failure and returns the upper limit of the next delay.
     pub fn next_bound(&mut self) -> Duration {
-        let limit = self.first.saturating_mul(1 << self.failed_count.min(16)).min(self.longest);
+        let limit = exponential(self.first, self.longest, self.failed_count);
         self.failed_count = self.failed_count.saturating_add(1);
         limit
     }
 
-    /// Records a failure and returns a random delay up to the current limit.
+    /// Records a failure and returns a random delay up to the current limit, so that callers that fail together do not
+    /// retry together.
     pub fn next_wait(&mut self) -> Duration {
         self.next_bound().mul_f64(rng().random_range(0.0..=1.0))
     }
@@ -54,6 +61,12 @@ impl Backoff {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn delay_doubles_up_to_the_limit() {
+        let delay_ms = |failed_count| exponential(Duration::from_millis(50), Duration::from_secs(1), failed_count).as_millis();
+        assert_eq!([0, 1, 4, 5, u32::MAX].map(delay_ms), [50, 100, 800, 1_000, 1_000]);
+    }
 
     #[test]
     fn delays_stay_within_limit() {

@@ -22,13 +22,13 @@ const ALLOWED: &[(&str, &str)] = &[
     ("telemetry/traces", "ledger util/clock util/rng util/blocking util/outbound telemetry"),
     ("protocol", "ledger"),
     ("config", "ledger protocol telemetry"),
-    ("shard", "ledger interfaces telemetry util/clock util/rng util/blocking util/in_flight util/overload util/throttle"),
+    ("shard", "ledger interfaces telemetry util/backoff util/clock util/rng util/blocking util/in_flight util/overload util/throttle"),
     ("cluster", "shard protocol ledger interfaces telemetry util/clock util/rng util/backoff"),
-    ("owner", "ledger interfaces telemetry telemetry/traces util/clock util/rng util/in_flight"),
+    ("owner", "ledger interfaces telemetry telemetry/traces util/clock util/rng util/in_flight util/backoff"),
     (
         "edge",
         "owner services/merges services/tracking ledger protocol interfaces telemetry telemetry/traces util/clock util/rng \
-         util/overload util/throttle",
+         util/overload util/throttle util/backoff",
     ),
     ("services", ""),
     ("services/outcome_feed", "ledger interfaces protocol"),
@@ -41,7 +41,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("services/merges", "ledger interfaces"),
     ("services/notes", "ledger interfaces"),
     ("services/tracking", "ledger interfaces telemetry util/clock util/rng"),
-    ("backup", "shard ledger interfaces config telemetry util/clock util/rng"),
+    ("backup", "shard ledger interfaces config telemetry util/clock util/rng util/backoff"),
     (
         "http",
         "services/campaigns services/merges services/tracking services/outcome_feed services/webhooks edge owner protocol \
@@ -51,7 +51,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "node",
         "services/campaigns services/merges services/outcome_feed services/webhooks http backup edge owner cluster shard config \
-         protocol interfaces ledger telemetry telemetry/traces util/clock util/rng util/blocking",
+         protocol interfaces ledger telemetry telemetry/traces util/clock util/rng util/blocking util/backoff",
     ),
     ("client", ""),
     ("tools", ""),

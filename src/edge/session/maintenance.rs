@@ -15,10 +15,11 @@ use crate::protocol::code::Code;
 use crate::protocol::rejection::Rejection;
 use crate::protocol::server_message::ServerMessage;
 use crate::telemetry::names;
+use crate::util::backoff;
 
 /// Delay after the first failed attach. Doubles with each failure.
-const RETRY_FIRST_MS: u64 = 20;
-const RETRY_MAX_MS: u64 = 1_000;
+const RETRY_FIRST: Duration = Duration::from_millis(20);
+const RETRY_MAX: Duration = Duration::from_secs(1);
 /// How often the lease of a session without an owner is checked.
 const LEASE_POLL: Duration = Duration::from_millis(200);
 
@@ -121,7 +122,7 @@ impl Session {
 
     /// Detaches from an owner that cannot serve the session now, and retries after a jittered backoff.
     pub fn back_off(&mut self, now: Instant) {
-        let max_ms = RETRY_FIRST_MS.saturating_mul(1 << self.tries.min(10)).min(RETRY_MAX_MS);
+        let max_ms = backoff::exponential(RETRY_FIRST, RETRY_MAX, self.tries).as_millis() as u64;
         let jitter = xxh3_64(format!("{} {}", self.connection, self.attempt).as_bytes());
         let wait_ms = max_ms / 2 + jitter % (max_ms / 2);
         self.tries = self.tries.saturating_add(1);

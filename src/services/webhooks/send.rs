@@ -28,6 +28,7 @@ use crate::protocol::api::cursor::Cursor;
 use crate::services::outcome_feed::pages::{Feed, FeedError, Page, READ_DELAY};
 use crate::services::outcome_feed::readers;
 use crate::telemetry::names;
+use crate::util::backoff;
 use crate::util::clock;
 use crate::util::rng::rng;
 
@@ -372,7 +373,7 @@ impl Sender {
 
     fn failure(&self, error: String, now: u64, retry_after: Duration) -> Failure {
         let (since, tries) = self.hook.failure.as_ref().map_or((now, 0), |failure| (failure.since, failure.tries));
-        let doubled = RETRY_DELAY_MIN.saturating_mul(1 << tries.min(16)).min(RETRY_DELAY_MAX);
+        let doubled = backoff::exponential(RETRY_DELAY_MIN, RETRY_DELAY_MAX, tries);
         let wait = doubled.mul_f64(rng().random_range(1.0..1.25)).max(retry_after.min(RETRY_AFTER_MAX));
         let is_throttled = retry_after >= RETRY_DELAY_MAX;
         if is_throttled {

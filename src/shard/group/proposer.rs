@@ -34,6 +34,7 @@ use crate::shard::log::raft_log::LogShared;
 use crate::shard::machine::{MachineShared, Raft};
 use crate::shard::state::ledger_cell::LedgerCell;
 use crate::shard::types::{Batch, CommittedLeader, Data, Replies, TypeConfig, WriteResult};
+use crate::util::backoff;
 use crate::util::clock::{self, Stamper};
 use crate::util::rng::rng;
 use crate::util::throttle::LogThrottle;
@@ -133,10 +134,10 @@ impl UpgradeDelay {
 enum Stage {
     /// This node is not the leader. Commands are rejected.
     Following,
-    /// This node leads and will propose its takeover after `delay`. Commands wait.
-    Elected { term: u64, delay: Duration },
-    /// The takeover is in flight. `delay` is the current retry backoff. Commands wait.
-    TakingOver { term: u64, delay: Duration, proposed_ms: u64 },
+    /// This node leads and will propose its takeover after [`takeover_delay`]. Commands wait.
+    Elected { term: u64, failures: u32 },
+    /// The takeover is in flight. Commands wait.
+    TakingOver { term: u64, failures: u32, proposed_ms: u64 },
     /// Commands are proposed.
     Serving { term: u64 },
 }
@@ -151,6 +152,14 @@ enum Event {
     Hold(Hold),
     Released,
     Stop,
+}
+
+/// Returns how long to wait before proposing a takeover that has failed this often.
+fn takeover_delay(failures: u32) -> Duration {
+    match failures {
+        0 => Duration::ZERO,
+        _ => backoff::exponential(TAKEOVER_RETRY_FIRST, TAKEOVER_RETRY_MAX, failures - 1),
+    }
 }
 
 impl Proposer {
@@ -227,7 +236,7 @@ impl Proposer {
     /// The time until the next takeover attempt or ledger timer.
     fn time_until_next_action(&mut self) -> Option<Duration> {
         match self.stage {
-            Stage::Elected { delay, .. } => Some(delay),
+            Stage::Elected { failures, .. } => Some(takeover_delay(failures)),
             Stage::Serving { .. } if self.has_capacity() && !self.pace.is_in_flight() => {
                 let due = self.parts.ledger.next_due()?;
                 let pause = self.pace.pause_left();
@@ -271,27 +280,27 @@ impl Proposer {
     fn on_leadership_change(&mut self, term: Option<u64>) {
         self.give_up_ownership();
         self.stage = match term {
-            Some(term) => Stage::Elected { term, delay: Duration::ZERO },
+            Some(term) => Stage::Elected { term, failures: 0 },
             None => Stage::Following,
         };
     }
 
     async fn take_over_if_elected(&mut self) {
-        let Stage::Elected { term, delay } = self.stage else { return };
+        let Stage::Elected { term, failures } = self.stage else { return };
         // Wait until this node's clock has been compared with the others. A wrong timestamp in the log cannot be
         // undone.
         if !clock::is_agreed() {
-            self.stage = Stage::Elected { term, delay: delay.max(TAKEOVER_RETRY_FIRST) };
+            self.stage = Stage::Elected { term, failures: failures.max(1) };
             return;
         }
         let Some(is_new) = self.is_first_takeover() else {
-            self.stage = Stage::Elected { term, delay: (delay * 2).clamp(TAKEOVER_RETRY_FIRST, TAKEOVER_RETRY_MAX) };
+            self.stage = Stage::Elected { term, failures: failures.saturating_add(1) };
             return;
         };
         if mutant!(TakeoverSkipped) {
             return self.serve(Leadership { term, proposed_ms: clock::monotonic_ms() }, Vec::new());
         }
-        self.stage = Stage::TakingOver { term, delay, proposed_ms: clock::monotonic_ms() };
+        self.stage = Stage::TakingOver { term, failures, proposed_ms: clock::monotonic_ms() };
         self.resume_ledger_time();
         // The takeover gives every connection, including local ones, a lease within which to attach again. A new shard
         // starts at the newest rule version that all members support. An existing shard keeps its version, unless
@@ -340,7 +349,7 @@ impl Proposer {
         match self.stage {
             Stage::Following => self.parts.queue.reject_all(),
             // The takeover keeps failing, so stop making callers wait for it.
-            Stage::Elected { delay, .. } if delay >= TAKEOVER_RETRY_MAX => self.parts.queue.reject_all(),
+            Stage::Elected { failures, .. } if takeover_delay(failures) >= TAKEOVER_RETRY_MAX => self.parts.queue.reject_all(),
             Stage::Elected { .. } | Stage::TakingOver { .. } => {}
             Stage::Serving { term } => while self.has_capacity() && self.propose_one(term).await {},
         }
@@ -558,9 +567,8 @@ impl Proposer {
                 (OwnResult::TakenOver { term, effects }, Stage::TakingOver { term: current, proposed_ms, .. }) if term == current => {
                     self.serve(Leadership { term, proposed_ms }, effects);
                 }
-                (OwnResult::NotTakenOver { term }, Stage::TakingOver { term: current, delay, .. }) if term == current => {
-                    let delay = (delay * 2).clamp(TAKEOVER_RETRY_FIRST, TAKEOVER_RETRY_MAX);
-                    self.stage = Stage::Elected { term, delay };
+                (OwnResult::NotTakenOver { term }, Stage::TakingOver { term: current, failures, .. }) if term == current => {
+                    self.stage = Stage::Elected { term, failures: failures.saturating_add(1) };
                 }
                 (OwnResult::TakenOver { .. } | OwnResult::NotTakenOver { .. }, _) => {}
             }

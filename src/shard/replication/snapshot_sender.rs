@@ -24,6 +24,7 @@ use crate::shard::files::blocking;
 use crate::shard::snapshot::data::SnapshotData;
 use crate::shard::types::{SnapshotMeta, TypeConfig, Vote, group_name};
 use crate::telemetry::names;
+use crate::util::backoff::Backoff;
 use crate::util::clock;
 use crate::util::rng::rng;
 
@@ -110,14 +111,13 @@ impl SnapshotSender {
     /// Announces the snapshot, retrying while the receiver is at its limit of concurrent transfers.
     async fn announce(&self, begin: Bytes) -> Result<(), StreamingError<TypeConfig>> {
         let give_up_at = clock::monotonic() + BUSY_TIMEOUT;
-        let mut pause = BUSY_PAUSE_FIRST;
+        let mut backoff = Backoff::new(BUSY_PAUSE_FIRST, BUSY_PAUSE_MAX);
         loop {
             let response = self.network.ask::<()>(self.target, Lane::Snapshot, begin.clone(), CHUNK_TIMEOUT).await;
             if response != Err(AskError::Rejected(GroupRejection::Busy)) || clock::monotonic() >= give_up_at {
                 return response.map_err(|error| RPCError::from(error).into());
             }
-            tokio::time::sleep(pause.mul_f64(rng().random_range(0.5..1.0))).await;
-            pause = (pause * 2).min(BUSY_PAUSE_MAX);
+            tokio::time::sleep(backoff.next_bound().mul_f64(rng().random_range(0.5..1.0))).await;
         }
     }
 

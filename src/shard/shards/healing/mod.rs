@@ -20,16 +20,19 @@ use super::Shards;
 use crate::ledger::model::ids::ShardId;
 use crate::shard::group::raft_group::RaftGroup;
 use crate::shard::types::group_name;
+use crate::util::backoff::Backoff;
 use crate::util::clock;
 
 const PASS_INTERVAL: Duration = Duration::from_millis(500);
 /// The pause after a failed repair doubles up to this limit.
 const RETRY_MAX: Duration = Duration::from_secs(16);
+/// The first attempts often fail only because the links are not up yet, so they are not logged.
+const UNLOGGED_FAILURES: u32 = 4;
 
 /// The schedule of a shard's repair attempts.
 struct Retry {
     not_before: Instant,
-    pause: Duration,
+    backoff: Backoff,
 }
 
 /// Repairs one shard at a time, until the shards are dropped.
@@ -48,7 +51,7 @@ pub(super) async fn heal_all(shards: Weak<Shards>) {
             };
             let retry = retries.entry(shard).or_insert_with(|| {
                 error!(shard = shard.0, damage, "replica is damaged; copying it from another node");
-                Retry { not_before: started, pause: PASS_INTERVAL }
+                Retry { not_before: started, backoff: Backoff::new(2 * PASS_INTERVAL, RETRY_MAX) }
             });
             if started < retry.not_before {
                 continue;
@@ -60,12 +63,10 @@ pub(super) async fn heal_all(shards: Weak<Shards>) {
                     retries.remove(&shard);
                 }
                 Err(error) => {
-                    // The first attempts often fail only because the links are not up yet.
-                    if retry.pause == RETRY_MAX / 2 {
+                    if retry.backoff.failed_count() == UNLOGGED_FAILURES {
                         error!(shard = shard.0, damage, %error, "cannot repair the replica yet; retrying");
                     }
-                    retry.pause = (retry.pause * 2).min(RETRY_MAX);
-                    retry.not_before = clock::monotonic() + retry.pause;
+                    retry.not_before = clock::monotonic() + retry.backoff.next_bound();
                 }
             }
         }
