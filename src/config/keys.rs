@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use strsim::levenshtein;
+
 use super::Config;
 
 /// How a key's value is written in the environment.
@@ -63,13 +65,13 @@ impl Keys {
     pub(super) fn nearest(&self, unknown: &str) -> String {
         let (unknown_section, unknown_key) = unknown.rsplit_once('.').unwrap_or(("", unknown));
         let keys = self.0.iter().flat_map(|(section, keys)| keys.keys().map(move |key| (section, key)));
-        let nearest = keys.min_by_key(|(section, key)| (edit_distance(unknown_key, key), edit_distance(unknown_section, section)));
+        let nearest = keys.min_by_key(|(section, key)| (levenshtein(unknown_key, key), levenshtein(unknown_section, section)));
         nearest.map(|(section, key)| format!("{section}.{key}")).unwrap_or_default()
     }
 
     /// Returns the section closest to `unknown`.
     pub(super) fn nearest_section(&self, unknown: &str) -> String {
-        self.0.keys().min_by_key(|section| edit_distance(unknown, section)).cloned().unwrap_or_default()
+        self.0.keys().min_by_key(|section| levenshtein(unknown, section)).cloned().unwrap_or_default()
     }
 }
 
@@ -88,22 +90,6 @@ fn kind_of(section: &str, key: &str, default: &serde_json::Value) -> Kind {
     }
 }
 
-/// The Levenshtein distance between two strings.
-fn edit_distance(from: &str, to: &str) -> usize {
-    let to: Vec<char> = to.chars().collect();
-    let mut row: Vec<usize> = (0..=to.len()).collect();
-    for (i, from_char) in from.chars().enumerate() {
-        let mut diagonal = row[0];
-        row[0] = i + 1;
-        for (j, to_char) in to.iter().enumerate() {
-            let replaced = diagonal + usize::from(from_char != *to_char);
-            diagonal = row[j + 1];
-            row[j + 1] = replaced.min(row[j] + 1).min(diagonal + 1);
-        }
-    }
-    row[to.len()]
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -115,7 +101,6 @@ mod tests {
         assert_eq!(keys.nearest("window.lenght"), "window.length");
         assert_eq!(keys.nearest("http.replication"), "cluster.replication");
         assert_eq!(keys.nearest_section("htp"), "http");
-        assert_eq!(edit_distance("kitten", "sitting"), 3);
     }
 
     #[test]
