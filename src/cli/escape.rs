@@ -12,9 +12,8 @@ pub(super) fn line(text: &str) -> String {
 
 /// Quotes a path for the shell, if necessary.
 pub(super) fn quoted(path: &Path) -> String {
-    let text = path.display().to_string();
-    let is_plain = text.chars().all(|c| c.is_alphanumeric() || "/._-".contains(c));
-    if is_plain { text } else { format!("'{}'", text.replace('\'', r"'\''")) }
+    let text = path.to_string_lossy();
+    shlex::Quoter::new().allow_nul(true).quote(&text).expect("only NUL can fail, and it is allowed").into_owned()
 }
 
 fn escaped(c: char) -> String {

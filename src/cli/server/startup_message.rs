@@ -130,6 +130,6 @@ mod tests {
         let greeting = Greeting { config: &config, url: url_of(&config), file: None, program: "engage".to_owned() };
         let (node, local) = greeting.options();
         assert_eq!(node, " --url http://127.0.0.1:7500");
-        assert_eq!(local, r" --data-dir '/srv/it'\''s mine'");
+        assert_eq!(local, r#" --data-dir "/srv/it's mine""#);
     }
 }
