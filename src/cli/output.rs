@@ -5,6 +5,7 @@ use std::io::{self, ErrorKind, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, UNIX_EPOCH};
 
+use console::{Alignment, measure_text_width, pad_str};
 use serde::Serialize;
 use tracing::Level;
 
@@ -90,10 +91,10 @@ pub(super) fn escaped_table<const N: usize>(headings: [&str; N], rows: impl Iter
 /// Formats rows as a table with left-aligned columns.
 pub(super) fn table(rows: &[Vec<String>]) -> String {
     let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
-    let width = |column: usize| rows.iter().filter_map(|row| row.get(column)).map(|cell| cell.chars().count()).max().unwrap_or(0);
+    let width = |column: usize| rows.iter().filter_map(|row| row.get(column)).map(|cell| measure_text_width(cell)).max().unwrap_or(0);
     let widths: Vec<usize> = (0..columns).map(width).collect();
     let line = |row: &Vec<String>| {
-        let cells: Vec<String> = row.iter().zip(&widths).map(|(cell, width)| format!("{cell:<width$}")).collect();
+        let cells: Vec<_> = row.iter().zip(&widths).map(|(cell, width)| pad_str(cell, *width, Alignment::Left, None)).collect();
         cells.join("  ").trim_end().to_owned()
     };
     rows.iter().map(line).collect::<Vec<_>>().join("\n")
@@ -111,6 +112,12 @@ mod tests {
             vec!["långt".to_owned(), "up".to_owned()],
         ];
         assert_eq!(table(&rows), "NODE   STATE\nn1     up\nlångt  up");
+    }
+
+    #[test]
+    fn wide_characters_take_two_columns() {
+        let rows = [vec!["満足度".to_owned(), "9".to_owned()], vec!["nps".to_owned(), "7".to_owned()]];
+        assert_eq!(table(&rows), "満足度  9\nnps     7");
     }
 
     #[test]
