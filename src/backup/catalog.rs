@@ -1,12 +1,17 @@
 //! The names of the backups under a prefix, and the rules that choose among them. No I/O.
 
 use std::fmt;
-use std::time::{Duration, UNIX_EPOCH};
+
+use jiff::civil::DateTime;
+use jiff::tz::Offset;
 
 use crate::config::BackupUrl;
+use crate::util::clock;
 
 /// The start of every generated name.
 pub(super) const NAME_START: &str = "engage-";
+/// Some file systems and tools do not accept colons.
+const TIME_FORMAT: &str = "%FT%H-%M-%S%.3fZ";
 /// Appended to the name of a backup that has not been verified yet.
 pub(super) const UNFINISHED: &str = ".unfinished";
 const MANUAL: &str = "-manual";
@@ -39,9 +44,8 @@ impl BackupName {
         let stem = text.strip_prefix(NAME_START)?.strip_suffix(BackupUrl::EXTENSION)?;
         let (stem, origin) = stem.strip_suffix(MANUAL).map_or((stem, Origin::Schedule), |stem| (stem, Origin::Manual));
         let (timestamp, cluster_id) = stem.rsplit_once('-')?;
-        let (date, time) = timestamp.split_once('T').filter(|_| timestamp.is_ascii())?;
-        let made_at = humantime::parse_rfc3339(&format!("{date}T{}", time.replace('-', ":"))).ok()?;
-        let made_at_ms = u64::try_from(made_at.duration_since(UNIX_EPOCH).ok()?.as_millis()).ok()?;
+        let made_at = Offset::UTC.to_timestamp(DateTime::strptime(TIME_FORMAT, timestamp).ok()?).ok()?;
+        let made_at_ms = u64::try_from(made_at.as_millisecond()).ok()?;
         let name = BackupName { made_at_ms, cluster_id: cluster_id.to_owned(), origin };
         let is_id = !cluster_id.is_empty() && cluster_id.bytes().all(|byte| byte.is_ascii_alphanumeric());
         (is_id && name.to_string() == text).then_some(name)
@@ -54,8 +58,7 @@ impl BackupName {
 
 impl fmt::Display for BackupName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // Some file systems and tools do not accept colons.
-        let time = humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(self.made_at_ms)).to_string().replace(':', "-");
+        let time = clock::utc(self.made_at_ms).strftime(TIME_FORMAT);
         let origin = if self.origin == Origin::Manual { MANUAL } else { "" };
         write!(f, "{NAME_START}{time}-{}{origin}{}", self.cluster_id, BackupUrl::EXTENSION)
     }

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use jiff::fmt::friendly::SpanPrinter;
 use metrics::{counter, gauge};
 use tokio::sync::watch;
 use tracing::{error, info, warn};
@@ -31,7 +32,7 @@ pub enum BackupProblem {
     #[error("scheduled backups are failing: {0}")]
     Failing(String),
     /// The age of the newest backup in whole seconds, or this node's uptime if it knows of no backup.
-    #[error("no scheduled backup has succeeded for {}", humantime::format_duration(*.0))]
+    #[error("no scheduled backup has succeeded for {}", SpanPrinter::new().unsigned_duration_to_string(.0))]
     Overdue(Duration),
 }
 

@@ -3,7 +3,6 @@
 use std::fmt::{Arguments, Display};
 use std::io::{self, ErrorKind, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, UNIX_EPOCH};
 
 use console::{Alignment, measure_text_width, pad_str};
 use serde::Serialize;
@@ -44,7 +43,7 @@ pub(super) fn note(text: Arguments<'_>) {
 pub(super) fn note_at(level: Level, text: Arguments<'_>) {
     let mut text = text.to_string();
     if IS_JSON_LOG.load(Ordering::Relaxed) {
-        let timestamp = humantime::format_rfc3339_micros(UNIX_EPOCH + Duration::from_millis(clock::wall_ms())).to_string();
+        let timestamp = format!("{:.6}Z", clock::utc(clock::wall_ms()));
         text = serde_json::json!({"timestamp": timestamp, "level": level.as_str(), "message": text, "target": "engage::cli"}).to_string();
     }
     // If stderr is closed, there is nowhere to report the failure.
@@ -75,11 +74,8 @@ pub(super) fn count(count: u64, noun: &str) -> String {
 
 /// Formats milliseconds since the epoch as RFC 3339.
 pub(super) fn time(ms: u64) -> String {
-    match UNIX_EPOCH.checked_add(Duration::from_millis(ms)) {
-        // RFC 3339 cannot represent years after 9999.
-        Some(at) if ms < 253_402_300_800_000 => humantime::format_rfc3339_seconds(at).to_string(),
-        _ => format!("{ms} ms"),
-    }
+    // RFC 3339 cannot represent years after 9999.
+    if ms < 253_402_300_800_000 { format!("{:.0}Z", clock::utc(ms)) } else { format!("{ms} ms") }
 }
 
 /// Prints a table of text from users, with control characters escaped.
@@ -134,6 +130,7 @@ mod tests {
     #[test]
     fn time_formats_any_value() {
         assert_eq!(time(1_700_000_000_000), "2023-11-14T22:13:20Z");
+        assert_eq!(time(253_402_300_799_999), "9999-12-31T23:59:59Z");
         assert_eq!(time(u64::MAX), format!("{} ms", u64::MAX));
     }
 }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 use tokio::sync::watch;
 
@@ -111,7 +111,7 @@ fn expiry_problem(kind: &CertificateKind, node_name: &str, validity: Validity, n
         return None;
     }
     let CertificateKind { name, key, effect } = kind;
-    let time = humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_secs(validity.ends_at));
+    let time = format!("{:.0}Z", clock::utc(validity.ends_at * 1_000));
     let hint = format!("hint: replace the file at {key}, which the node reloads automatically");
     if now > validity.ends_at {
         return Some(HealthProblem::new(

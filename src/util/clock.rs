@@ -14,6 +14,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use jiff::civil::{self, DateTime};
+
 pub use agreement::{Band, Reading};
 
 use crate::ledger::model::time::{LedgerTime, Millis};
@@ -141,6 +143,14 @@ pub fn cluster_ms() -> u64 {
     let (wall_ms, monotonic_ms) = (wall_ms(), monotonic_ms());
     let agreed = band.middle(reading_of(wall_ms, monotonic_ms));
     u64::try_from(agreed.saturating_add(monotonic_ms.cast_signed())).unwrap_or(0)
+}
+
+/// Returns the date and time in UTC of a Unix time. A time after the year 9999 becomes the end of that year.
+///
+/// `format!("{:.3}Z", utc(ms))` is RFC 3339 with milliseconds.
+#[must_use]
+pub fn utc(unix_ms: u64) -> DateTime {
+    civil::datetime(1970, 1, 1, 0, 0, 0, 0).saturating_add(Duration::from_millis(unix_ms))
 }
 
 /// Converts a past instant to cluster time, with sub-millisecond precision so that events can be ordered.

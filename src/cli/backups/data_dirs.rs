@@ -5,7 +5,6 @@ use std::io::{self, BufWriter, Write};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{Duration, UNIX_EPOCH};
 
 use anyhow::{Context, anyhow};
 use tokio::sync::mpsc;
@@ -14,6 +13,7 @@ use tokio::task::spawn_blocking;
 use crate::backup::Draft;
 use crate::cli::output;
 use crate::node::backup::{DataDirs, ShardId};
+use crate::util::clock;
 
 const CHUNK_BYTES: usize = 256 * 1024;
 
@@ -34,7 +34,7 @@ pub(in crate::cli) async fn copy_all(directories: &Arc<DataDirs>, draft: &mut Dr
         let (directories, scratch) = (Arc::clone(directories), scratch.path().to_owned());
         let recovered = spawn_blocking(move || directories.recover(ShardId(shard), &scratch)).await??;
         warn_of_skipped(&recovered.skipped);
-        let last_entry = humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(recovered.last_entry_ms));
+        let last_entry = format!("{:.3}Z", clock::utc(recovered.last_entry_ms));
         output::note(format_args!("shard {shard}: last entry at {last_entry}, from {}", recovered.directory.display()));
         let (sender, mut chunks) = mpsc::channel(1);
         let writing = spawn_blocking(move || {

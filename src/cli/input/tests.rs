@@ -39,8 +39,8 @@ fn durations_match_the_shared_cases() {
 #[test]
 fn times_match_the_shared_cases() {
     check("times", "expect", |text| {
-        let at = std::time::UNIX_EPOCH + std::time::Duration::from_millis(time::read(text, DateAs::StartOfDay, NOW_MS)?.value);
-        Ok(json!(humantime::format_rfc3339_millis(at).to_string().replace(".000Z", "Z")))
+        let at = crate::util::clock::utc(time::read(text, DateAs::StartOfDay, NOW_MS)?.value);
+        Ok(json!(format!("{at:.3}Z").replace(".000Z", "Z")))
     });
 }
 
@@ -62,9 +62,13 @@ fn notes_show_the_meaning() {
 
 #[test]
 fn released_spellings_keep_their_meaning() {
-    for text in ["2023-11-14 22:13:20", "2023-11-14T22:13:20.123456789Z", "2016-12-31T23:59:60Z", "9999-12-31T23:59:59+00:00"] {
-        let released = humantime::parse_rfc3339_weak(text).unwrap().duration_since(std::time::UNIX_EPOCH).unwrap();
-        assert_eq!(u128::from(start(text).value), released.as_millis(), "{text}");
+    for (text, ms) in [
+        ("2023-11-14 22:13:20", 1_700_000_000_000),
+        ("2023-11-14T22:13:20.123456789Z", 1_700_000_000_123),
+        ("2016-12-31T23:59:60Z", 1_483_228_799_000),
+        ("9999-12-31T23:59:59+00:00", 253_402_300_799_000),
+    ] {
+        assert_eq!(start(text).value, ms, "{text}");
     }
     assert_eq!(start("20270115").value, 20_270_115);
     assert_eq!(read_period("1m").unwrap().value, "1m");

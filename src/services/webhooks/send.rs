@@ -6,7 +6,7 @@
 
 use std::fmt::Write as _;
 use std::sync::Arc;
-use std::time::{Duration, Instant, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use metrics::counter;
 use rand::RngExt as _;
@@ -410,7 +410,7 @@ impl Sender {
 
 /// The body of a JSON message.
 pub(super) fn body(kind: &str, now: u64, lines: &[String]) -> String {
-    let timestamp = humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(now));
+    let timestamp = format!("{:.3}Z", clock::utc(now));
     format!("{{\"type\":\"{kind}\",\"timestamp\":\"{timestamp}\",\"data\":[{}]}}", lines.join(","))
 }
 

@@ -24,8 +24,7 @@ fn backups(directory: &Path) -> Vec<String> {
 /// Returns the time in a backup's name, in milliseconds since the epoch.
 fn made_at_ms(name: &str) -> u64 {
     let time = format!("{}{}", &name[7..18], name[18..31].replace('-', ":"));
-    let time = humantime::parse_rfc3339(&time).expect("the name contains a time");
-    time.duration_since(std::time::UNIX_EPOCH).expect("the time is after the epoch").as_millis() as u64
+    time.parse::<jiff::Timestamp>().expect("the name contains a time").as_millisecond() as u64
 }
 
 /// Waits until exactly two backups remain, both started after this call. Returns their names.

@@ -43,9 +43,9 @@ fn backups(directory: &Path) -> Vec<PathBuf> {
 
 /// Changes the time in a backup's name, and returns the new path.
 fn redate(file: &Path, made_at_ms: u64) -> PathBuf {
-    let time = std::time::UNIX_EPOCH + std::time::Duration::from_millis(made_at_ms);
+    let time = engage::util::clock::utc(made_at_ms);
     let mut name = file.file_name().and_then(|name| name.to_str()).expect("a UTF-8 name").to_owned();
-    name.replace_range(7..31, &humantime::format_rfc3339_millis(time).to_string().replace(':', "-"));
+    name.replace_range(7..31, &format!("{time:.3}Z").replace(':', "-"));
     let renamed = file.with_file_name(name);
     std::fs::rename(file, &renamed).expect("the backup can be renamed");
     renamed

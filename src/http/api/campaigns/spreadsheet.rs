@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
 use serde_json::Value;
@@ -17,6 +16,7 @@ use crate::ledger::responses::Response;
 use crate::protocol::kinds::PAGE_ANSWER;
 use crate::protocol::kinds::words::{items, plain};
 use crate::protocol::server_message;
+use crate::util::clock;
 
 /// Makes Excel read the file as UTF-8.
 const BYTE_ORDER_MARK: &[u8] = b"\xEF\xBB\xBF";
@@ -66,8 +66,8 @@ impl Spreadsheet {
     pub(super) fn row(&self, Response { key, record }: &Response) -> Vec<Cell> {
         let data = record.data.as_ref().map(|data| self.questions.map.with_current_keys(&record.into(), &data.0));
         let answers: Value = data.and_then(|data| serde_json::from_slice(&data).ok()).unwrap_or_default();
-        let time = humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(record.at.0)).to_string();
-        let mut row = vec![Cell::text(key.user.as_str()), Cell::text(time.replace('T', " ").trim_end_matches('Z'))];
+        let time = clock::utc(record.at.0).strftime("%F %T").to_string();
+        let mut row = vec![Cell::text(key.user.as_str()), Cell::text(&time)];
         row.extend(self.questions.names.iter().map(|name| self.answer(name, &answers[name])));
         row.extend(self.questions.names.is_empty().then(|| Cell::text(&plain(&answers))));
         row.push(Cell::text(&server_message::state(record.state).replace('_', " ")));

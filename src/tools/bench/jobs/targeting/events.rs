@@ -34,7 +34,7 @@ pub(crate) async fn run(options: &Options, show: Show<'_>) -> Result<Report, Ben
     show(Stage::step("warming up"));
     send_for(options.warm_up, &apis, &batches).await?;
 
-    show(Stage::step(format!("sending events for {}", humantime::format_duration(options.span))));
+    show(Stage::step(format!("sending events for {} s", options.span.as_secs_f64())));
     let before = Commits::read(&apis).await?;
     let (cpu_before, begun) = (nodes.cpu_seconds(), clock::monotonic());
     let count = send_for(options.span, &apis, &batches).await? as f64;
