@@ -4,7 +4,7 @@ use std::io::{self, Read as _};
 use std::sync::{Arc, LazyLock};
 
 use actix_web::body::BoxBody;
-use actix_web::http::header::{AcceptEncoding, CONTENT_ENCODING, ETAG, Encoding, HeaderMap, HeaderValue, IF_NONE_MATCH, VARY};
+use actix_web::http::header::{AcceptEncoding, CONTENT_ENCODING, ETag, Encoding, EntityTag, HeaderValue, IfNoneMatch, VARY};
 use actix_web::{HttpMessage as _, HttpRequest, HttpResponse, web};
 use bytes::Bytes;
 use dashmap::DashMap;
@@ -14,8 +14,8 @@ use tokio::sync::OnceCell;
 use tracing::warn;
 use xxhash_rust::xxh3::xxh3_128;
 
-/// The compressed files by their `ETag`. The files are fixed at startup, which limits its size.
-static GZIPPED: LazyLock<DashMap<String, Arc<OnceCell<Bytes>>>> = LazyLock::new(DashMap::new);
+/// The compressed files by their hash. The files are fixed at startup, which limits its size.
+static GZIPPED: LazyLock<DashMap<u128, Arc<OnceCell<Bytes>>>> = LazyLock::new(DashMap::new);
 
 /// A file embedded in the binary.
 pub struct Asset {
@@ -29,23 +29,12 @@ impl Asset {
         Asset { name, text }
     }
 
-    /// Returns the file name.
-    pub fn name(&self) -> &'static str {
-        self.name
-    }
-
-    /// Returns the `ETag`, a hash of the content.
-    pub fn tag(&self) -> String {
-        format!("\"{:032x}\"", xxh3_128(self.text.as_bytes()))
-    }
-
-    /// Returns whether an `If-None-Match` value matches this asset.
-    pub fn is_in(&self, tags: &str) -> bool {
-        tags.split(',').map(|tag| tag.trim().trim_start_matches("W/")).any(|tag| tag == "*" || tag == self.tag())
+    fn hash(&self) -> u128 {
+        xxh3_128(self.text.as_bytes())
     }
 
     /// Returns the content.
-    pub fn body(&self) -> Bytes {
+    fn body(&self) -> Bytes {
         Bytes::from_static(self.text.as_bytes())
     }
 
@@ -56,12 +45,12 @@ impl Asset {
             let mut bytes = Vec::new();
             GzEncoder::new(text.as_bytes(), Compression::best()).read_to_end(&mut bytes).map(|_| Bytes::from(bytes))
         };
-        let cell = GZIPPED.entry(self.tag()).or_default().clone();
+        let cell = GZIPPED.entry(self.hash()).or_default().clone();
         cell.get_or_try_init(|| async move { web::block(compress).await.map_err(io::Error::other)? }).await.cloned()
     }
 
     /// Returns the media type.
-    pub fn content_type(&self) -> &'static str {
+    fn content_type(&self) -> &'static str {
         match self.name.rsplit('.').next() {
             Some("html") => "text/html; charset=utf-8",
             Some("css") => "text/css; charset=utf-8",
@@ -75,13 +64,18 @@ impl Asset {
 }
 
 /// Serves `asset` with the extra `headers`, or responds with 304 if the client's copy is current.
-pub fn respond(asset: &Asset, request: &HeaderMap, headers: &[(&'static str, &'static str)]) -> HttpResponse {
-    let is_known = request.get_all(IF_NONE_MATCH).any(|tags| tags.to_str().is_ok_and(|tags| asset.is_in(tags)));
+fn respond(asset: &Asset, request: &HttpRequest, headers: &[(&'static str, &'static str)]) -> HttpResponse {
+    let tag = EntityTag::new_strong(format!("{:032x}", asset.hash()));
+    let is_known = match request.get_header::<IfNoneMatch>() {
+        Some(IfNoneMatch::Any) => true,
+        Some(IfNoneMatch::Items(known)) => known.iter().any(|known| known.weak_eq(&tag)),
+        None => false,
+    };
     let mut answer = if is_known { HttpResponse::NotModified() } else { HttpResponse::Ok() };
     for header in headers {
         answer.insert_header(*header);
     }
-    answer.insert_header((ETAG, asset.tag()));
+    answer.insert_header(ETag(tag));
     if is_known {
         return answer.finish();
     }
@@ -90,7 +84,7 @@ pub fn respond(asset: &Asset, request: &HeaderMap, headers: &[(&'static str, &'s
 
 /// Like [`respond`], but with gzip if the client accepts that.
 pub(crate) async fn respond_compressed(asset: &Asset, request: &HttpRequest, headers: &[(&'static str, &'static str)]) -> HttpResponse {
-    let mut response = respond(asset, request.headers(), headers);
+    let mut response = respond(asset, request, headers);
     response.headers_mut().append(VARY, HeaderValue::from_static("accept-encoding"));
     let supported = [Encoding::gzip(), Encoding::identity()];
     let encoding = request.get_header::<AcceptEncoding>().and_then(|accepted| accepted.negotiate(supported.iter()));

@@ -212,10 +212,9 @@ const FORMS: [(&str, FeedForm); 4] = [
 /// Selects the format. NDJSON wins a tie with JSON or CSV, because many HTTP libraries list JSON in `Accept` by
 /// default.
 fn form(request: &HttpRequest) -> FeedForm {
-    let form = accept::choose(request.headers(), &FORMS);
-    let of_form = |(name, its): &(&str, FeedForm)| (*its == form).then(|| accept::weight(request.headers(), name));
-    let weight = FORMS.iter().find_map(of_form).unwrap_or(0);
-    let is_chosen = form == FeedForm::Events || weight > accept::weight(request.headers(), LINES);
+    let form = accept::choose(request, &FORMS);
+    let of_form = |(name, its): &(&str, FeedForm)| (*its == form).then(|| accept::quality(request, name));
+    let is_chosen = form == FeedForm::Events || FORMS.iter().find_map(of_form) > Some(accept::quality(request, LINES));
     if is_chosen { form } else { FeedForm::Lines }
 }
 

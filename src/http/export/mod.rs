@@ -27,7 +27,7 @@ pub(super) enum Format {
 impl Format {
     /// Selects the format by `Accept`.
     pub(super) fn of(request: &HttpRequest) -> Format {
-        accept::choose(request.headers(), &[("application/x-ndjson", Format::Ndjson), ("text/csv", Format::Csv)])
+        accept::choose(request, &[("application/x-ndjson", Format::Ndjson), ("text/csv", Format::Csv)])
     }
 
     /// Starts a response in this format. A CSV file is offered for download as `<name>.csv`.
