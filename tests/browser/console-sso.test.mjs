@@ -233,7 +233,7 @@ test("a login is bound to its browser, and requires secure URLs", async (t) => {
   assert.equal(await sessionOf(page), undefined);
   await expectText(page.getByRole("alert"), "another tab or browser");
 
-  assert.match((await start(url.replace("http", "https"))).headers.get("set-cookie"), /; Secure$/);
+  assert.match((await start(url.replace("http", "https"))).headers.get("set-cookie"), /; Secure;/);
   assert.equal((await start("http://engage.invalid")).status, 400);
   for (const fields of [{ issuer: url }, { authorization_endpoint: "javascript:void(0)" }]) {
     provider.alter = json("/openid-configuration", fields);
@@ -293,7 +293,7 @@ test("sessions follow the configuration, expire, and outlast the provider", asyn
   await page.getByText("Your login is no longer valid").waitFor();
   // The browser may drop this cookie before the test could read it there.
   const [callback] = await Promise.all([page.waitForResponse("**/sso-callback?*"), attemptSignIn(page, "maria")]);
-  const [, brief] = /engage_session=([^;]+); Max-Age=1;/.exec(await callback.headerValue("set-cookie"));
+  const [, brief] = /engage_session=([^;]+);.*; Max-Age=1$/m.exec(await callback.headerValue("set-cookie"));
   await until("the session expires", async () => (await callerOf(node, headersOf(brief))).status === 401);
   await field(page, "API key").waitFor();
 

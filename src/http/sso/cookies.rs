@@ -8,6 +8,7 @@ use std::time::Duration;
 use actix_web::http::header::{COOKIE, HeaderMap};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use cookie::{Cookie, SameSite};
 use hmac::{Hmac, KeyInit as _, Mac};
 use reqwest::Url;
 use serde::de::DeserializeOwned;
@@ -51,17 +52,19 @@ impl Signer {
         let payload = URL_SAFE_NO_PAD.encode(serde_json::to_vec(&payload).expect("strings and numbers always serialize"));
         let key = self.keys.first().expect("a running node has a cluster secret");
         let tag = URL_SAFE_NO_PAD.encode(hmac_of(key, &[name, "=", &payload]).finalize().into_bytes());
-        let secure = if url.scheme() == "https" { "; Secure" } else { "" };
-        format!("{name}={payload}.{tag}; Max-Age={seconds}; HttpOnly; SameSite=Lax{secure}")
+        let cookie = Cookie::build((name, format!("{payload}.{tag}")))
+            .max_age(cookie::time::Duration::seconds(seconds.cast_signed()))
+            .http_only(true)
+            .same_site(SameSite::Lax)
+            .secure(url.scheme() == "https");
+        cookie.to_string()
     }
 
     /// Returns the value of the first valid cookie with this name.
     pub(super) fn read<T: DeserializeOwned>(&self, name: &str, headers: &HeaderMap) -> Option<T> {
         // Cookies of other apps on the same host can contain any bytes.
-        let pairs = headers.get_all(COOKIE).flat_map(|header| header.as_bytes().split(|byte| *byte == b';'));
-        pairs
-            .filter_map(|pair| std::str::from_utf8(pair).ok()?.trim().strip_prefix(name)?.strip_prefix('='))
-            .find_map(|text| self.verify(name, text))
+        let cookies = headers.get_all(COOKIE).flat_map(|header| Cookie::split_parse(String::from_utf8_lossy(header.as_bytes())));
+        cookies.flatten().filter(|cookie| cookie.name() == name).find_map(|cookie| self.verify(name, cookie.value()))
     }
 
     /// Returns a keyed hash of a secret for each signing key, starting with the current one.
@@ -83,7 +86,7 @@ impl Signer {
 
 /// Returns the `Set-Cookie` value that removes a cookie.
 pub(super) fn removal(name: &str) -> String {
-    format!("{name}=; Max-Age=0")
+    Cookie::build(name).max_age(cookie::time::Duration::ZERO).to_string()
 }
 
 fn hmac_of(key: &[u8], parts: &[&str]) -> Hmac<Sha256> {
