@@ -1,5 +1,10 @@
 //! Builds request paths and WebSocket URLs.
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+
+/// All but the unreserved characters of RFC 3986.
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+
 /// The node URL is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("invalid node URL {0:?}; hint: use a URL such as http://127.0.0.1:7400")]
@@ -27,27 +32,16 @@ pub(super) fn websocket(url: &str) -> Result<String, AddressError> {
     Ok(format!("ws{}/v1/connect", &base["http".len()..]))
 }
 
-/// Percent-encodes a path segment, except for the unreserved characters of RFC 3986.
+/// Percent-encodes a path segment.
 pub(super) fn segment(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for byte in text.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-            out.push(char::from(byte));
-        } else {
-            out.push_str(&format!("%{byte:02X}"));
-        }
-    }
-    out
+    utf8_percent_encode(text, RESERVED).to_string()
 }
 
 /// Appends the parameters that have a value to `path` as a query string.
 pub(super) fn with_query(path: &str, parameters: &[(&str, Option<&str>)]) -> String {
-    let mut out = path.to_owned();
-    let given = parameters.iter().filter_map(|(name, value)| value.map(|value| (name, value)));
-    for ((name, value), mark) in given.zip(std::iter::once('?').chain(std::iter::repeat('&'))) {
-        out.push_str(&format!("{mark}{name}={}", segment(value)));
-    }
-    out
+    let given = parameters.iter().filter_map(|(name, value)| Some((name, (*value)?)));
+    let query = form_urlencoded::Serializer::new(String::new()).extend_pairs(given).finish();
+    if query.is_empty() { path.to_owned() } else { format!("{path}?{query}") }
 }
 
 #[cfg(test)]
@@ -58,7 +52,7 @@ mod tests {
     fn query_omits_unset_parameters() {
         assert_eq!(
             with_query("/v1/outcomes", &[("after", None), ("limit", Some("5")), ("wait", Some("3 s"))]),
-            "/v1/outcomes?limit=5&wait=3%20s"
+            "/v1/outcomes?limit=5&wait=3+s"
         );
         assert_eq!(with_query("/v1/outcomes", &[("after", None)]), "/v1/outcomes");
     }

@@ -3,15 +3,13 @@
 //! Unknown parameters have no effect, because callers use them for cache busting or analytics. The warning makes sure
 //! that a misspelled parameter is noticed.
 
-use std::fmt::Write as _;
-
 use actix_web::body::{BoxBody, MessageBody as _};
 use actix_web::dev::ServiceResponse;
 use actix_web::http::header::{CONTENT_TYPE, HeaderName, HeaderValue};
 use actix_web::web::Query;
 use actix_web::{HttpMessage as _, HttpRequest};
 use bytes::Bytes;
-use percent_encoding::{CONTROLS, utf8_percent_encode};
+use percent_encoding::{AsciiSet, CONTROLS, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use crate::http::request::input::RouteParameters;
 
@@ -88,15 +86,9 @@ fn warnings(query: &str, known: &[&str]) -> Vec<String> {
 
 /// Truncates and percent-encodes a name, so that it is safe in a header.
 fn plain(name: &str) -> String {
-    let mut plain = String::new();
-    for byte in name.chars().take(NAME_MAX_CHARS).collect::<String>().bytes() {
-        if byte.is_ascii_alphanumeric() || b"-_.~[]".contains(&byte) {
-            plain.push(char::from(byte));
-        } else {
-            write!(plain, "%{byte:02X}").expect("writing to a string cannot fail");
-        }
-    }
-    plain
+    const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~').remove(b'[').remove(b']');
+    let name: String = name.chars().take(NAME_MAX_CHARS).collect();
+    utf8_percent_encode(&name, ENCODED).to_string()
 }
 
 /// Appends a `warnings` field to a JSON object, or fills in an empty one at its end. Other bodies are unchanged.
