@@ -1,4 +1,6 @@
 //! An hourly limit per client address, for a route that needs no key.
+//!
+//! `governor` cannot tell whether it knows an address. With it, a full table would also lock out the known addresses.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};
