@@ -19,30 +19,31 @@ mod relations;
 mod secret;
 mod secret_files;
 mod sections;
-pub mod secrets;
+pub(crate) mod secrets;
 mod units;
 
 use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;
 use std::path::Path;
 
-pub use crate::telemetry::LogFormat;
-pub use backup::{Backup, BackupUrl, BackupUrlError};
-pub use error::{ConfigError, Problem};
-pub use network::{Network, NetworkError};
+pub(crate) use backup::{Backup, BackupUrl, BackupUrlError};
+pub(crate) use error::ConfigError;
+pub use error::Problem;
+pub use network::Network;
 pub(crate) use oidc::is_secure_url;
-pub use oidc::{Oidc, OidcRoles};
-pub use proxy::ProxyUrl;
-pub use ranges::{COMMIT_DELAY_MAX_MS, PAYLOAD_MAX_BYTES};
-pub use secret::{ApiKey, Role, Secret, shown_address};
-pub use sections::{
-    AccessLog, Analytics, Auth, Buffer, Campaigns, Cluster, Http, Limits, Log, Node, Outcomes, Privacy, Responses, Storage, Traces, Views,
-    Visitors, Webhooks, Window,
+pub(crate) use oidc::{Oidc, OidcRoles};
+pub(crate) use proxy::ProxyUrl;
+pub use ranges::COMMIT_DELAY_MAX_MS;
+pub(crate) use secret::shown_address;
+pub use secret::{ApiKey, Role, Secret};
+pub(crate) use sections::{
+    AccessLog, Analytics, Auth, Buffer, Campaigns, Http, Log, Node, Outcomes, Privacy, Responses, Traces, Views, Visitors, Webhooks,
 };
-pub use units::{Size, Span, UnitError};
+pub use sections::{Cluster, Limits, Storage, Window};
+pub use units::{Size, Span};
 
 /// The environment variable that names the configuration file when `--config` is not given.
-pub const FILE_VARIABLE: &str = "ENGAGE_CONFIG";
+pub(crate) const FILE_VARIABLE: &str = "ENGAGE_CONFIG";
 
 /// All settings of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -83,7 +84,7 @@ impl Config {
     ///
     /// # Errors
     /// See [`Config::load`].
-    pub fn load_from<N, V>(file: Option<&Path>, environment: impl IntoIterator<Item = (N, V)>) -> Result<Config, ConfigError>
+    pub(crate) fn load_from<N, V>(file: Option<&Path>, environment: impl IntoIterator<Item = (N, V)>) -> Result<Config, ConfigError>
     where
         N: AsRef<std::ffi::OsStr>,
         V: AsRef<std::ffi::OsStr>,
@@ -104,7 +105,7 @@ impl Config {
     /// Returns the `host:port` at which publishers and clients reach this node, given its bound HTTP port. A node that
     /// listens on all interfaces uses the host from `cluster.advertise`.
     #[must_use]
-    pub fn http_address(&self, port: u16) -> String {
+    pub(crate) fn http_address(&self, port: u16) -> String {
         let listen = self.http.listen;
         let advertised = self.cluster.advertise.as_ref().and_then(|advertise| advertise.rsplit_once(':'));
         match advertised {
@@ -122,7 +123,7 @@ impl Config {
 
     /// Returns the size limit of the response store that applies to this node's storage mode.
     #[must_use]
-    pub fn responses_max_bytes(&self) -> u64 {
+    pub(crate) fn responses_max_bytes(&self) -> u64 {
         let Responses { max_bytes, max_bytes_in_memory } = self.responses;
         match self.node.storage {
             Storage::Disk => max_bytes.bytes(),
@@ -141,7 +142,7 @@ impl Config {
 
     /// Returns a warning if tokens issued for other applications would be accepted.
     #[must_use]
-    pub fn token_advice(&self) -> Option<String> {
+    pub(crate) fn token_advice(&self) -> Option<String> {
         relations::token_advice(&self.auth)
     }
 

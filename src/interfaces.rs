@@ -4,22 +4,22 @@
 //! [`EffectSink`]. The submodules cover the cluster, the network and client sessions. The `node` module wires in the real
 //! implementations, and tests supply their own. This module imports only the ledger's types.
 
-pub mod backup;
-pub mod calls;
-pub mod events;
-pub mod metrics;
-pub mod health;
-pub mod joining;
-pub mod members;
-pub mod owners;
+pub(crate) mod backup;
+pub(crate) mod calls;
+pub(crate) mod events;
+pub(crate) mod metrics;
+pub(crate) mod health;
+pub(crate) mod joining;
+pub(crate) mod members;
+pub(crate) mod owners;
 pub mod peers;
 pub mod network;
-pub mod read;
+pub(crate) mod read;
 pub mod replicas;
 pub mod session;
-pub mod shed;
+pub(crate) mod shed;
 #[cfg(test)]
-pub mod testing;
+pub(crate) mod testing;
 
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::ids::{ShardId, UserId};
@@ -28,7 +28,8 @@ use crate::ledger::model::view::Counts;
 use crate::ledger::model::window::Window;
 use crate::ledger::{Applied, Command};
 use peers::NodeId;
-pub use read::{Read, ReadError};
+pub use read::Read;
+pub(crate) use read::ReadError;
 
 /// Callback that receives the result of a proposed command, exactly once. It runs on a Raft runtime thread, so it must
 /// only forward the result, for example to an actor or a oneshot channel.

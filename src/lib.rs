@@ -16,7 +16,7 @@
 #[macro_use]
 #[cfg(feature = "server")]
 #[doc(hidden)]
-pub mod mutant;
+pub(crate) mod mutant;
 #[cfg(feature = "server")]
 #[doc(hidden)]
 pub mod ledger;
@@ -46,7 +46,7 @@ pub mod edge;
 pub mod services;
 #[cfg(feature = "server")]
 #[doc(hidden)]
-pub mod backup;
+pub(crate) mod backup;
 #[cfg(feature = "server")]
 #[doc(hidden)]
 pub mod http;

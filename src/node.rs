@@ -32,7 +32,7 @@ mod backlog_trend;
 mod concurrent_start;
 pub mod backup;
 mod adapters;
-pub mod check;
+pub(crate) mod check;
 mod clustered;
 mod credentials;
 mod disk_states;
@@ -76,11 +76,11 @@ use crate::cluster::meta::command::MetaRejection;
 use crate::config::{Config, Role, secrets};
 use crate::http::server::tls::TlsError;
 use crate::http::server::{Server, ServerError};
-pub use crate::interfaces::joining::Progress;
+pub(crate) use crate::interfaces::joining::Progress;
 use crate::interfaces::network::IdentityRejection;
 use crate::protocol::token::KeyError;
 use crate::shard::data_dir::set_aside::SetAsideError;
-pub use crate::shard::log::slow_disk::slow_down as slow_down_disk;
+pub(crate) use crate::shard::log::slow_disk::slow_down as slow_down_disk;
 use crate::shard::{ShardError, Shards};
 use crate::telemetry::MetricsError;
 use crate::telemetry::traces;
@@ -91,7 +91,7 @@ use drill::Mode;
 use joining::CatchingUp;
 use shard_runtime::ShardRuntime;
 use start::JoinTarget;
-pub use supervisor::Signals;
+pub(crate) use supervisor::Signals;
 
 /// An error that prevents a node from starting.
 #[derive(Debug, thiserror::Error)]
@@ -170,7 +170,7 @@ pub enum NodeError {
 impl NodeError {
     /// Whether the node could start after setting its data aside, for example because it was removed from the cluster.
     #[must_use]
-    pub fn is_about_its_data(&self) -> bool {
+    pub(crate) fn is_about_its_data(&self) -> bool {
         match self {
             NodeError::Removed { .. }
             | NodeError::OtherCluster { .. }
@@ -193,7 +193,7 @@ impl NodeError {
 
     /// Whether the node has been or is being removed. It should stay stopped until an operator adds it back.
     #[must_use]
-    pub fn is_removal(&self) -> bool {
+    pub(crate) fn is_removal(&self) -> bool {
         matches!(self, NodeError::Removed { .. } | NodeError::Join(JoinError::Refused(MetaRejection::Removed)))
     }
 
@@ -213,13 +213,13 @@ impl NodeError {
 ///
 /// # Errors
 /// Returns [`NodeError::SetAside`] if the data cannot be moved.
-pub fn set_aside(data_dir: &Path) -> Result<Option<PathBuf>, NodeError> {
+pub(crate) fn set_aside(data_dir: &Path) -> Result<Option<PathBuf>, NodeError> {
     Ok(crate::shard::data_dir::set_aside::set_aside(data_dir)?)
 }
 
 /// Transfers files that root created to the owner of the data directory, so that the service user can use them. Call
 /// this after the node has stopped. Does nothing unless running as root. Blocks briefly.
-pub fn leave_to_owner(data_dir: &Path) {
+pub(crate) fn leave_to_owner(data_dir: &Path) {
     match file_ownership::leave_to_owner(data_dir) {
         // An in-memory node may have no data directory.
         Err(error) if error.kind() != ErrorKind::NotFound => {
@@ -231,7 +231,7 @@ pub fn leave_to_owner(data_dir: &Path) {
 
 /// How a node's run ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RunEnd {
+pub(crate) enum RunEnd {
     /// A signal triggered a graceful shutdown, which completed.
     Stopped,
     /// A second signal interrupted the shutdown.
@@ -240,17 +240,6 @@ pub enum RunEnd {
     Failed,
     /// The node was permanently removed from its cluster.
     Removed,
-}
-
-impl RunEnd {
-    /// The exit code of the process.
-    #[must_use]
-    pub fn exit_code(self) -> u8 {
-        match self {
-            RunEnd::Stopped | RunEnd::Removed => 0,
-            RunEnd::CutShort | RunEnd::Failed => 1,
-        }
-    }
 }
 
 /// A running node. Stop it with [`Node::stop`] or [`Node::run_until_signal`]. A dropped node keeps serving until the
@@ -317,7 +306,7 @@ impl Node {
     ///
     /// # Errors
     /// Returns [`NodeError`] if the node can never catch up. Shut it down with [`Node::give_up`].
-    pub async fn until_caught_up(&self) -> Result<(), NodeError> {
+    pub(crate) async fn until_caught_up(&self) -> Result<(), NodeError> {
         match &self.catching_up {
             Some(catching_up) => catching_up.run(&self.core.clustered, &self.config.node.data_dir).await,
             None => Ok(()),
@@ -376,7 +365,7 @@ impl Node {
 
     /// Whether this start created a single-node cluster because the node had no data and no peers to join.
     #[must_use]
-    pub fn has_made_cluster(&self) -> bool {
+    pub(crate) fn has_made_cluster(&self) -> bool {
         self.has_made_cluster
     }
 
@@ -401,7 +390,7 @@ impl Node {
 
     /// Serves until SIGTERM or SIGINT, then shuts down gracefully. A second signal aborts the shutdown. Also returns
     /// after a fatal error, because a failed component must not keep responding and a restart may fix it.
-    pub async fn run_until_signal(self, signals: &mut Signals) -> RunEnd {
+    pub(crate) async fn run_until_signal(self, signals: &mut Signals) -> RunEnd {
         let (mut failed, mut has_ended, mut removed) = (self.failed.clone(), self.server.has_ended(), self.removed.clone());
         let mut rejection = self.core.unheard();
         let mut run_end = RunEnd::Stopped;
@@ -429,7 +418,7 @@ impl Node {
     }
 
     /// Shuts down after the caller has received a signal. A second signal aborts the shutdown.
-    pub async fn stop_at_signal(self, signals: &mut Signals) -> RunEnd {
+    pub(crate) async fn stop_at_signal(self, signals: &mut Signals) -> RunEnd {
         self.stop_unless_interrupted(signals, RunEnd::Stopped).await
     }
 
@@ -445,7 +434,7 @@ impl Node {
     }
 
     /// Stops a node that cannot continue, without handing over shards or draining clients.
-    pub async fn give_up(self) {
+    pub(crate) async fn give_up(self) {
         self.server.stop().await;
         self.core.end().await;
     }

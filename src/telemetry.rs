@@ -11,16 +11,17 @@ mod metrics;
 mod process;
 mod readings;
 mod stderr;
-pub mod traces;
+pub(crate) mod traces;
 
 pub(crate) use certificate::Validity;
-pub use certificate::record_certificate;
-pub use logs::{LOG_VARIABLE, LogError, LogFormat, check_filter, install_logs};
-pub use memory::available_memory;
-pub use metrics::{MetricsError, SECONDS_BUCKETS, hide_node, install_metrics, render, show_node, upkeep, write_gauge};
-pub use process::{DiskSpace, disk_space, open_files, resident_bytes};
-pub use readings::Readings;
-pub use stderr::Stderr;
+pub(crate) use certificate::record_certificate;
+pub(crate) use logs::{LOG_VARIABLE, LogFormat, check_filter, install_logs};
+pub(crate) use memory::available_memory;
+pub use metrics::write_gauge;
+pub(crate) use metrics::{MetricsError, SECONDS_BUCKETS, hide_node, install_metrics, render, show_node, upkeep};
+pub(crate) use process::{disk_space, open_files, resident_bytes};
+pub(crate) use readings::Readings;
+pub(crate) use stderr::Stderr;
 
 /// Names of all metrics, with their labels in braces.
 ///

@@ -19,7 +19,7 @@ const CLOCK_SKEW_MAX_MS: u64 = 60_000;
 
 /// Whether a backup is dated so far ahead that a clock must be wrong. The real age of such a backup is unknown.
 #[must_use]
-pub fn is_future(made_at_ms: u64, now_ms: u64) -> bool {
+pub(crate) fn is_future(made_at_ms: u64, now_ms: u64) -> bool {
     made_at_ms > now_ms + CLOCK_SKEW_MAX_MS
 }
 

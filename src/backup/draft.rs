@@ -63,7 +63,7 @@ impl Draft {
         self.writer.end().expect(IN_MEMORY);
         self.flush().await?;
         self.upload.complete().await?;
-        let summary = self.unfinished.read(|input| restore::check_input(input, None, |_| {})).await?;
+        let summary = self.unfinished.read(|input| restore::check(input, None, |_| {})).await?;
         if !self.unfinished.promote(&self.target, self.bytes).await? {
             self.copy_to_target().await?;
         }
@@ -75,7 +75,7 @@ impl Draft {
     ///
     /// # Errors
     /// Returns [`BackupError::Storage`] if something may remain. It never has the name of a backup.
-    pub async fn discard(mut self) -> Result<(), BackupError> {
+    pub(crate) async fn discard(mut self) -> Result<(), BackupError> {
         let aborted = self.upload.abort().await;
         let deleted = self.unfinished.delete().await;
         aborted.and(deleted)

@@ -7,7 +7,7 @@ use crate::shard::backup::file::BackupReader;
 use crate::shard::backup::restore::RestoreError;
 
 /// A stored backup. Its contents have not been verified.
-pub struct StoredBackup {
+pub(crate) struct StoredBackup {
     pub file: Location,
     pub cluster_id: String,
     pub made_at_ms: u64,
@@ -23,7 +23,7 @@ impl StoredBackup {
 
 /// The backups in a directory: the files whose name ends in `.backup`, and other local files that begin like a backup.
 #[derive(Default)]
-pub struct Inventory {
+pub(crate) struct Inventory {
     /// Newest first.
     pub backups: Vec<StoredBackup>,
     /// One error for each file whose header is needed but unreadable.

@@ -115,7 +115,7 @@ impl Location {
     ///
     /// # Errors
     /// [`BackupError::Storage`].
-    pub async fn prepare_directory(&self) -> Result<(), BackupError> {
+    pub(crate) async fn prepare_directory(&self) -> Result<(), BackupError> {
         let Location::File(path) = self else { return self.catalog().await.map(drop) };
         let mut builder = fs::DirBuilder::new();
         builder.recursive(true).mode(0o700);

@@ -79,7 +79,7 @@ pub(super) struct Export {
 }
 
 impl Export {
-    pub async fn next_chunk(&mut self) -> Result<Option<Bytes>, Rejection> {
+    pub(crate) async fn next_chunk(&mut self) -> Result<Option<Bytes>, Rejection> {
         if self.rest.is_empty() {
             let Some(chunk) = self.chunks.recv().await else { return Ok(None) };
             self.rest = Some(chunk).filter(|chunk| !chunk.is_empty()).ok_or(Rejection::Unavailable)?;

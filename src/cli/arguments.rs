@@ -95,7 +95,7 @@ enum Verb {
 /// A usage error that clap cannot detect: the options are valid individually but not together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub struct UsageError(pub &'static str);
+pub(crate) struct UsageError(pub &'static str);
 
 /// Parses the command line and runs the command. On a usage error, prints the usage and exits with 2.
 pub fn run() -> ExitCode {

@@ -54,7 +54,7 @@ pub struct DiskState {
 impl DiskState {
     /// Returns the state with a sync count of 0, which a process reports while it takes part in no Raft group.
     #[must_use]
-    pub fn without_a_part(self) -> DiskState {
+    pub(crate) fn without_a_part(self) -> DiskState {
         DiskState { sync_count: 0, ..self }
     }
 }
@@ -69,7 +69,7 @@ pub struct DiskRollback {
 
 /// The disks of the other members, as stored across restarts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PeerDisks {
+pub(crate) struct PeerDisks {
     /// The last known state of each member.
     pub disks: BTreeMap<NodeId, DiskState>,
     /// The runs that are in the [`RunHistory`] of their node. A run that an old release stored is not.
@@ -79,7 +79,7 @@ pub struct PeerDisks {
 
 /// A node that is the only member of its cluster, so that no node can have joined without its knowledge.
 #[derive(Clone, Copy, Debug)]
-pub struct OnlyMember {
+pub(crate) struct OnlyMember {
     /// The highest ID that the cluster has issued.
     pub last_node: NodeId,
     /// Whether the cluster was created from a backup.
@@ -114,7 +114,7 @@ impl KnownDisks {
 
     /// Starts from the result of [`KnownDisks::to_stored`] in an earlier run.
     #[must_use]
-    pub fn from_stored(run: EdgeId, peers: PeerDisks) -> KnownDisks {
+    pub(crate) fn from_stored(run: EdgeId, peers: PeerDisks) -> KnownDisks {
         KnownDisks {
             run,
             own: OnceLock::new(),
@@ -127,24 +127,24 @@ impl KnownDisks {
     }
 
     /// Registers the sync counter of this node's log.
-    pub fn count_own(&self, count: Arc<AtomicU64>) {
+    pub(crate) fn count_own(&self, count: Arc<AtomicU64>) {
         let is_first = self.own.set((count.load(Ordering::Acquire), count)).is_ok();
         assert!(is_first, "invariant: a node opens its log once");
     }
 
     /// Registers the history of this node's disk, which includes this run.
-    pub fn set_history(&self, history: RunHistory) {
+    pub(crate) fn set_history(&self, history: RunHistory) {
         assert!(self.history.set(history).is_ok(), "invariant: a node opens its log once");
     }
 
     /// Sets the callback behind [`KnownDisks::only_member`].
-    pub fn ask_if_only_member(&self, only_member: impl Fn() -> Option<OnlyMember> + Send + Sync + 'static) {
+    pub(crate) fn ask_if_only_member(&self, only_member: impl Fn() -> Option<OnlyMember> + Send + Sync + 'static) {
         assert!(self.only_member.set(Box::new(only_member)).is_ok(), "invariant: a node starts once");
     }
 
     /// Returns `Some` if this node is certain that its cluster has no other member.
     #[must_use]
-    pub fn only_member(&self) -> Option<OnlyMember> {
+    pub(crate) fn only_member(&self) -> Option<OnlyMember> {
         self.only_member.get().and_then(|only_member| only_member())
     }
 
@@ -157,14 +157,14 @@ impl KnownDisks {
 
     /// Whether a member saw a sync that this disk did not make, which proves that the disk was rolled back.
     #[must_use]
-    pub fn has_diverged(&self, seen_by_member: Option<DiskState>) -> bool {
+    pub(crate) fn has_diverged(&self, seen_by_member: Option<DiskState>) -> bool {
         self.history.get().zip(seen_by_member).is_some_and(|(history, seen)| history.contradicts(seen)) && !mutant!(RolledBackDiskAccepted)
     }
 
     /// Whether this disk is from before a member joined, which proves that it was rolled back. This needs no record on
     /// the member's side.
     #[must_use]
-    pub fn has_missed_join_of(&self, member: NodeId) -> bool {
+    pub(crate) fn has_missed_join_of(&self, member: NodeId) -> bool {
         self.only_member().is_some_and(|only_member| member > only_member.last_node) && !mutant!(RolledBackDiskAccepted)
     }
 
@@ -216,7 +216,7 @@ impl KnownDisks {
 
     /// Waits for `longest`. If a second run is rejected before then, waits only until the first run has had time to
     /// report its count. Supports a single caller.
-    pub async fn until_second_run(&self, longest: Duration) {
+    pub(crate) async fn until_second_run(&self, longest: Duration) {
         if tokio::time::timeout(longest, self.second_run.notified()).await.is_ok() {
             tokio::time::sleep(2 * REPORT_INTERVAL).await;
         }
@@ -251,12 +251,12 @@ impl KnownDisks {
 
     /// Returns the state to save across restarts.
     #[must_use]
-    pub fn to_stored(&self) -> PeerDisks {
+    pub(crate) fn to_stored(&self) -> PeerDisks {
         self.peers().clone()
     }
 
     /// Sends this node's count to its peers until dropped.
-    pub async fn announce(self: Arc<Self>, directory: Arc<Directory>, peers: Arc<dyn Network>) {
+    pub(crate) async fn announce(self: Arc<Self>, directory: Arc<Directory>, peers: Arc<dyn Network>) {
         loop {
             tokio::time::sleep(REPORT_INTERVAL).await;
             if !peers.is_heard() {

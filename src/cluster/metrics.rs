@@ -23,7 +23,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_millis(700);
 const REQUESTS_MAX: usize = 16;
 
 /// Implements [`ClusterMetricsSource`].
-pub struct MetricsCollector {
+pub(crate) struct MetricsCollector {
     directory: Arc<Directory>,
     peers: Arc<dyn Peers>,
     own: Arc<dyn LocalMetrics>,
@@ -66,7 +66,7 @@ impl ClusterMetricsSource for MetricsCollector {
 }
 
 /// Serves this node's metrics to other nodes.
-pub struct MetricsService {
+pub(crate) struct MetricsService {
     own: Arc<dyn LocalMetrics>,
     runtime: Handle,
     permits: Arc<Semaphore>,

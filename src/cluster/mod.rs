@@ -19,20 +19,20 @@
 //!   that it reports in heartbeats.
 
 pub mod known_disks;
-pub mod run_history;
+pub(crate) mod run_history;
 pub mod links;
 mod format;
-pub mod meta;
-pub mod balancer;
-pub mod directory;
-pub mod forward;
-pub mod membership;
-pub mod wall_clocks;
-pub mod status;
+pub(crate) mod meta;
+pub(crate) mod balancer;
+pub(crate) mod directory;
+pub(crate) mod forward;
+pub(crate) mod membership;
+pub(crate) mod wall_clocks;
+pub(crate) mod status;
 mod health;
 mod zone_risk;
-pub mod metrics;
-pub mod shed;
+pub(crate) mod metrics;
+pub(crate) mod shed;
 pub(crate) mod event_names;
 #[cfg(test)]
 mod testing;

@@ -13,7 +13,7 @@ const RUNS_MAX: usize = 1_000;
 
 /// The latest runs of one disk, oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RunHistory(Vec<RunStart>);
+pub(crate) struct RunHistory(Vec<RunStart>);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct RunStart {

@@ -19,7 +19,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 const REQUESTS_MAX: usize = 2;
 
 /// Implements [`Shed`] and serves [`Service::Shed`].
-pub struct ShedRouter {
+pub(crate) struct ShedRouter {
     directory: Arc<Directory>,
     peers: Arc<dyn Peers>,
     local: Arc<dyn ShedLocal>,

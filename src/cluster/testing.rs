@@ -18,12 +18,12 @@ use super::meta::command::{Command, Introduction, Reply};
 use super::meta::group::{Meta, MetaLog};
 use crate::interfaces::ProposeError;
 use crate::interfaces::peers::{Lane, NodeId, PeerError, PeerResponder, Peers, Serve, Service};
-pub use crate::interfaces::testing::shard_of;
+pub(crate) use crate::interfaces::testing::shard_of;
 use crate::ledger::model::ids::{EdgeId, ShardId};
 use crate::shard::Replicated as _;
 
-pub const LEASE_MS: u64 = 10_000;
-pub const SHARDS: u16 = 4;
+pub(crate) const LEASE_MS: u64 = 10_000;
+pub(crate) const SHARDS: u16 = 4;
 
 /// Captures logs at info level and above until dropped. All tasks of the test must run on the test's thread.
 pub struct Logged {
@@ -32,7 +32,7 @@ pub struct Logged {
 }
 
 impl Logged {
-    pub fn from_now_on() -> Logged {
+    pub(crate) fn from_now_on() -> Logged {
         // While only one dispatcher exists, tracing asks the current thread's subscriber whether a call site is enabled
         // and caches the result. Another test's thread could then disable the lines that this test counts.
         static SECOND_DISPATCHER: OnceLock<tracing::Dispatch> = OnceLock::new();
@@ -50,22 +50,22 @@ impl Logged {
 }
 
 /// The cluster's settings in tests.
-pub fn settings() -> Settings {
+pub(crate) fn settings() -> Settings {
     Settings { shards: SHARDS, replication: 3, lease_ms: LEASE_MS, ledger: BTreeMap::new() }
 }
 
 /// Builds the introduction of a test node.
-pub fn introduction(name: &str, run: u64) -> Introduction {
+pub(crate) fn introduction(name: &str, run: u64) -> Introduction {
     let (http, cluster) = (format!("{name}:7400"), format!("{name}:7401"));
     Introduction { uuid: format!("uuid of {name}"), name: name.to_owned(), http, cluster, run: EdgeId(run) }
 }
 
 /// Builds metadata with ready nodes 1 to `count`. Node 1 is named n1 and runs as edge 1, and so on.
-pub fn meta_of(count: u64) -> Arc<Meta> {
+pub(crate) fn meta_of(count: u64) -> Arc<Meta> {
     meta_with_shards(count, SHARDS)
 }
 
-pub fn meta_with_shards(count: u64, shards: u16) -> Arc<Meta> {
+pub(crate) fn meta_with_shards(count: u64, shards: u16) -> Arc<Meta> {
     let settings = || Settings { shards, ..settings() };
     let meta = Arc::new(Meta::default());
     assert_eq!(apply_to(&meta, Command::Found { node: NodeId(1), introduction: introduction("n1", 1), settings: settings() }), Reply::Done);
@@ -80,12 +80,12 @@ pub fn meta_with_shards(count: u64, shards: u16) -> Arc<Meta> {
 }
 
 /// Applies a command.
-pub fn apply_to(meta: &Meta, command: Command) -> Reply {
+pub(crate) fn apply_to(meta: &Meta, command: Command) -> Reply {
     format::decode(&meta.apply(&format::encode(&command))).unwrap()
 }
 
 /// Creates the directory of a node in the cluster described by `meta`.
-pub fn directory(node: u64, meta: &Arc<Meta>) -> Arc<Directory> {
+pub(crate) fn directory(node: u64, meta: &Arc<Meta>) -> Arc<Directory> {
     Arc::new(Directory::new(DirectoryParts {
         me: NodeId(node),
         run: EdgeId(node),
@@ -119,7 +119,7 @@ impl Net {
     }
 
     /// Returns a node's handle to the network.
-    pub fn peers_of(self: &Arc<Self>, node: u64) -> Arc<dyn Peers> {
+    pub(crate) fn peers_of(self: &Arc<Self>, node: u64) -> Arc<dyn Peers> {
         Arc::new(FakePeers { me: NodeId(node), net: Arc::downgrade(self) })
     }
 }
@@ -159,7 +159,7 @@ impl Peers for FakePeers {
 }
 
 /// A local report that the test controls.
-pub struct FakeLocalReport {
+pub(crate) struct FakeLocalReport {
     pub owned: Mutex<BTreeMap<ShardId, Owned>>,
     changed: watch::Sender<u64>,
 }
@@ -199,7 +199,7 @@ impl LocalReport for FakeLocalReport {
 }
 
 /// A single-replica metadata group whose leader the test sets.
-pub struct FakeMetaLog {
+pub(crate) struct FakeMetaLog {
     pub meta: Arc<Meta>,
     pub leader: watch::Sender<Option<NodeId>>,
     leading: watch::Sender<Option<u64>>,
@@ -229,7 +229,7 @@ impl MetaLog for FakeMetaLog {
 
 /// Groups that apply steps immediately, shared by all nodes of a test.
 #[derive(Default)]
-pub struct FakeGroups {
+pub(crate) struct FakeGroups {
     pub groups: Mutex<BTreeMap<Group, (NodeId, GroupMembers)>>,
     pub steps: Mutex<Vec<(Group, Step)>>,
     /// The lag with which a new learner starts.
@@ -260,7 +260,7 @@ impl FakeGroups {
 }
 
 /// The groups as one node sees them.
-pub struct FakeOps {
+pub(crate) struct FakeOps {
     pub me: NodeId,
     pub groups: Arc<FakeGroups>,
 }
@@ -297,7 +297,7 @@ impl ShardOps for FakeOps {
 }
 
 /// Waits until a condition holds.
-pub async fn until(what: &str, mut condition: impl FnMut() -> bool) {
+pub(crate) async fn until(what: &str, mut condition: impl FnMut() -> bool) {
     let deadline = crate::util::clock::monotonic() + Duration::from_secs(10);
     while !condition() {
         assert!(crate::util::clock::monotonic() < deadline, "timed out waiting until {what}");

@@ -46,7 +46,7 @@ impl WallClocks {
 
     /// Queries a node whose link came up. If it has no reading yet, local leaders do not start assigning timestamps
     /// until the query ends.
-    pub fn met(self: &Arc<Self>, node: NodeId) {
+    pub(crate) fn met(self: &Arc<Self>, node: NodeId) {
         let first = (!self.readings().contains_key(&node)).then(clock::begin_query);
         let clocks = Arc::clone(self);
         self.runtime.spawn(async move {

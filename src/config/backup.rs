@@ -62,11 +62,11 @@ pub enum BackupUrlError {
 
 impl BackupUrl {
     /// The end of a backup's name.
-    pub const EXTENSION: &str = ".backup";
+    pub(crate) const EXTENSION: &str = ".backup";
 
     /// Whether the URL names one backup instead of a prefix or directory.
     #[must_use]
-    pub fn is_single_backup(&self) -> bool {
+    pub(crate) fn is_single_backup(&self) -> bool {
         match self {
             BackupUrl::File(path) => path.to_string_lossy().ends_with(BackupUrl::EXTENSION),
             BackupUrl::S3 { key, .. } => key.ends_with(BackupUrl::EXTENSION),

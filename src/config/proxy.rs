@@ -8,7 +8,7 @@ use super::Secret;
 
 /// The URL of an HTTP proxy. It may contain credentials, so `Display` prints only the scheme, host and port.
 #[derive(Clone)]
-pub struct ProxyUrl(Url);
+pub(crate) struct ProxyUrl(Url);
 
 impl ProxyUrl {
     /// Parses `http[s]://[user:password@]host[:port]`.

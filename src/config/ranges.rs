@@ -31,7 +31,7 @@ const MIB: u64 = 1 << 20;
 const GIB: u64 = 1 << 30;
 
 /// The maximum payload size of an engagement.
-pub const PAYLOAD_MAX_BYTES: u64 = 16 * KIB;
+pub(crate) const PAYLOAD_MAX_BYTES: u64 = 16 * KIB;
 
 /// The maximum `cluster.commit_delay` and `cluster.ack_delay`.
 pub const COMMIT_DELAY_MAX_MS: u64 = 100;

@@ -30,13 +30,13 @@ impl Secret {
 
     /// Whether the secret starts or ends with whitespace, such as a copied newline.
     #[must_use]
-    pub fn has_loose_ends(&self) -> bool {
+    pub(crate) fn has_loose_ends(&self) -> bool {
         self.0.trim() != self.0
     }
 
     /// Returns the length in bytes.
     #[must_use]
-    pub fn len_bytes(&self) -> usize {
+    pub(crate) fn len_bytes(&self) -> usize {
         self.0.len()
     }
 }
@@ -67,7 +67,7 @@ impl Serialize for Secret {
 
 /// Returns a URL without the parts that may be secret: user name, password, query and fragment.
 #[must_use]
-pub fn shown_address(address: &str) -> String {
+pub(crate) fn shown_address(address: &str) -> String {
     let Some(mut url) = Url::parse(address).ok().filter(Url::has_host) else {
         // The URL cannot be parsed, so redact all of it if it might contain credentials.
         return if address.contains(['@', '?']) { REDACTED.to_owned() } else { address.to_owned() };
@@ -132,7 +132,7 @@ const HASH_PREFIX: &str = "sha256:";
 impl ApiKey {
     /// Whether only the key's hash is configured.
     #[must_use]
-    pub fn is_hashed(&self) -> bool {
+    pub(crate) fn is_hashed(&self) -> bool {
         self.hash().is_some()
     }
 

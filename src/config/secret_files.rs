@@ -46,7 +46,7 @@ impl Cluster {
     ///
     /// # Errors
     /// Fails if the file or one of its secrets is invalid.
-    pub fn good_secrets(&self) -> Result<Vec<Secret>, String> {
+    pub(crate) fn good_secrets(&self) -> Result<Vec<Secret>, String> {
         let secrets = self.secrets().map_err(|what| format!("cluster.secret_file {what}"))?;
         let mut problems = Vec::new();
         super::check::cluster_secrets(self, &secrets, &mut problems);
@@ -59,7 +59,7 @@ impl Auth {
     ///
     /// # Errors
     /// Returns the file's problem, phrased to follow the key name.
-    pub fn read_api_keys(&mut self) -> Result<(), String> {
+    pub(crate) fn read_api_keys(&mut self) -> Result<(), String> {
         let Some(path) = &self.api_keys_file else { return Ok(()) };
         let text = text_of(path)?;
         // A blank file may be partly written. Accepting it would make a starting node generate its own key and reject
@@ -86,7 +86,7 @@ impl Auth {
     ///
     /// # Errors
     /// Returns one line per problem.
-    pub fn check_api_keys(&self) -> Result<(), String> {
+    pub(crate) fn check_api_keys(&self) -> Result<(), String> {
         let mut problems = Vec::new();
         super::check::api_keys(self, &mut problems);
         if problems.is_empty() { Ok(()) } else { Err(super::ConfigError::Invalid(problems).to_string()) }
@@ -101,7 +101,7 @@ impl Auth {
 
     /// Returns the name of the configuration key that supplies the token secrets.
     #[must_use]
-    pub fn token_secrets_key(&self) -> &'static str {
+    pub(crate) fn token_secrets_key(&self) -> &'static str {
         if self.jwt_secret_file.is_some() { "auth.jwt_secret_file" } else { "auth.jwt_secret" }
     }
 
@@ -109,7 +109,7 @@ impl Auth {
     ///
     /// # Errors
     /// Returns the file's problem, phrased to follow the key name.
-    pub fn token_secrets(&self) -> Result<Vec<Secret>, String> {
+    pub(crate) fn token_secrets(&self) -> Result<Vec<Secret>, String> {
         self.jwt_secret_file.as_deref().map_or_else(|| Ok(self.jwt_secret.iter().cloned().collect()), secrets)
     }
 }

@@ -14,7 +14,7 @@ use super::Config;
 use super::secret::{ApiKey, Role, Secret};
 
 /// The file's name in the data directory.
-pub const FILE_NAME: &str = "secrets.toml";
+pub(crate) const FILE_NAME: &str = "secrets.toml";
 
 /// The contents of the secrets file. Sections and keys match the configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -72,7 +72,7 @@ pub enum SecretsError {
 ///
 /// # Errors
 /// Returns [`SecretsError`] if the file exists but is unusable.
-pub fn read(data_dir: &Path) -> Result<Option<Secrets>, SecretsError> {
+pub(crate) fn read(data_dir: &Path) -> Result<Option<Secrets>, SecretsError> {
     read_file(data_dir.join(FILE_NAME))
 }
 
@@ -93,7 +93,7 @@ fn read_file(path: PathBuf) -> Result<Option<Secrets>, SecretsError> {
 
 /// Whether all secrets are configured, so that none need to be stored in the data directory.
 #[must_use]
-pub fn are_configured(config: &Config) -> bool {
+pub(crate) fn are_configured(config: &Config) -> bool {
     config.auth.has_token_key() && !config.auth.api_keys.is_empty() && config.cluster.secret.is_some()
 }
 
@@ -126,7 +126,7 @@ pub fn fill(config: &mut Config) -> Result<Origin, SecretsError> {
 /// # Errors
 /// Returns [`SecretsError::Differ`] if this node's file or configuration has different secrets, or another
 /// [`SecretsError`] if a file is unusable.
-pub fn adopt(config: &Config, from: &Path) -> Result<Origin, SecretsError> {
+pub(crate) fn adopt(config: &Config, from: &Path) -> Result<Origin, SecretsError> {
     let theirs = read_file(from.to_owned())?.ok_or_else(|| SecretsError::Missing { path: from.to_owned() })?;
     let differ = |place: String| SecretsError::Differ { from: from.to_owned(), place };
     let Config { auth, cluster, .. } = config;

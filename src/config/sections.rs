@@ -39,7 +39,7 @@ impl Node {
 
     /// Returns the data directory, or `None` with in-memory storage.
     #[must_use]
-    pub fn written_dir(&self) -> Option<&Path> {
+    pub(crate) fn written_dir(&self) -> Option<&Path> {
         (self.storage == Storage::Disk).then_some(self.data_dir.as_path())
     }
 }
@@ -91,7 +91,7 @@ impl Http {
 
     /// Returns `allowed_origins` and the origin of `public_url`, which a proxy may hide by rewriting the `Host` header.
     #[must_use]
-    pub fn client_origins(&self) -> Vec<String> {
+    pub(crate) fn client_origins(&self) -> Vec<String> {
         let public = self.public_url().and_then(|url| Url::parse(url).ok()).map(|url| url.origin().ascii_serialization());
         self.allowed_origins.iter().cloned().chain(public).collect()
     }
@@ -206,13 +206,13 @@ fn one_or_several<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Stri
 impl Auth {
     /// Whether a way to verify client tokens is configured.
     #[must_use]
-    pub fn has_token_key(&self) -> bool {
+    pub(crate) fn has_token_key(&self) -> bool {
         self.jwt_secret.is_some() || self.has_provider()
     }
 
     /// Whether tokens are verified with public keys, typically those of an identity provider.
     #[must_use]
-    pub fn has_provider(&self) -> bool {
+    pub(crate) fn has_provider(&self) -> bool {
         self.jwt_public_key_file.is_some() || self.jwks_file.is_some() || self.jwks_url.is_some()
     }
 }
@@ -236,7 +236,7 @@ pub struct Outcomes {
 
 impl Outcomes {
     /// The upper limit on `max_bytes` with in-memory storage.
-    pub const IN_MEMORY_MAX: Size = Size::from_mib(128);
+    pub(crate) const IN_MEMORY_MAX: Size = Size::from_mib(128);
 }
 
 impl Default for Outcomes {

@@ -64,13 +64,13 @@ impl Size {
 
     /// Creates a size from KiB.
     #[must_use]
-    pub const fn from_kib(kib: u64) -> Self {
+    pub(crate) const fn from_kib(kib: u64) -> Self {
         Size { bytes: kib << 10 }
     }
 
     /// Creates a size from MiB.
     #[must_use]
-    pub const fn from_mib(mib: u64) -> Self {
+    pub(crate) const fn from_mib(mib: u64) -> Self {
         Size { bytes: mib << 20 }
     }
 
@@ -82,7 +82,7 @@ impl Size {
 
     /// Returns the size in bytes, saturating at `usize::MAX`.
     #[must_use]
-    pub fn as_usize(self) -> usize {
+    pub(crate) fn as_usize(self) -> usize {
         usize::try_from(self.bytes).unwrap_or(usize::MAX)
     }
 }

@@ -36,7 +36,7 @@ pub struct HelloAcks {
 
 /// The connection and time at which a hello arrived.
 #[derive(Clone, Copy, Debug)]
-pub struct HelloOrigin<'a> {
+pub(crate) struct HelloOrigin<'a> {
     pub connection: ConnectionId,
     /// Claims of the upgrade request's token, if any. A token in the hello takes precedence.
     pub bearer: Option<&'a Claims>,
@@ -47,7 +47,7 @@ pub struct HelloOrigin<'a> {
 ///
 /// # Errors
 /// The [`Rejection`] to send before the connection is closed.
-pub fn admit(verifier: &Verifier, hello: Hello, origin: &HelloOrigin<'_>) -> Result<Admitted, Rejection> {
+pub(crate) fn admit(verifier: &Verifier, hello: Hello, origin: &HelloOrigin<'_>) -> Result<Admitted, Rejection> {
     let claims = match (&hello.token, origin.bearer) {
         (Some(token), _) => verifier.verify(&token.0, origin.wall_ms).map_err(refusal)?,
         (None, Some(claims)) if claims.expires_at_ms <= origin.wall_ms => return Err(refusal(TokenError::Expired)),
@@ -97,7 +97,7 @@ pub fn admit(verifier: &Verifier, hello: Hello, origin: &HelloOrigin<'_>) -> Res
 ///
 /// # Errors
 /// [`Code::Forbidden`] if the token may not use the named device.
-pub fn device_for(claims: &Claims, named: DeviceId) -> Result<DeviceId, Rejection> {
+pub(crate) fn device_for(claims: &Claims, named: DeviceId) -> Result<DeviceId, Rejection> {
     if let Some(campaign_number) = claims.access.link_campaign() {
         return Ok(DeviceId::of_link(campaign_number));
     }
@@ -115,7 +115,7 @@ pub fn device_for(claims: &Claims, named: DeviceId) -> Result<DeviceId, Rejectio
 /// # Errors
 /// [`Code::Forbidden`], which rejects only this message.
 #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
-pub fn permit(access: Access, message: &ClientMessage) -> Result<(), Rejection> {
+pub(crate) fn permit(access: Access, message: &ClientMessage) -> Result<(), Rejection> {
     let is_allowed_for_links = match message {
         ClientMessage::Track { .. } | ClientMessage::Token(_) | ClientMessage::Seen(_) => false,
         ClientMessage::Hello(_)
@@ -137,7 +137,7 @@ pub fn permit(access: Access, message: &ClientMessage) -> Result<(), Rejection> 
 ///
 /// # Errors
 /// [`Code::Forbidden`].
-pub fn check_renewal(claims: &Claims, user: &UserId, device: &DeviceId, access: Access) -> Result<(), Rejection> {
+pub(crate) fn check_renewal(claims: &Claims, user: &UserId, device: &DeviceId, access: Access) -> Result<(), Rejection> {
     if claims.user != *user || claims.device.as_ref().is_some_and(|allowed| allowed != device) {
         return Err(Rejection::new(Code::Forbidden, "the token is for another user or device"));
     }
@@ -149,7 +149,7 @@ pub fn check_renewal(claims: &Claims, user: &UserId, device: &DeviceId, access: 
 
 /// Converts a token error into a protocol `error`.
 #[must_use]
-pub fn refusal(error: TokenError) -> Rejection {
+pub(crate) fn refusal(error: TokenError) -> Rejection {
     let code = match error {
         TokenError::Expired => Code::TokenExpired,
         TokenError::NoKeyYet => Code::Unavailable,

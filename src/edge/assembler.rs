@@ -26,7 +26,7 @@ enum Binary {
 }
 
 /// Assembles fragments into messages.
-pub struct Assembler {
+pub(crate) struct Assembler {
     message_max_bytes: usize,
     binary: Binary,
     /// The fragments so far.

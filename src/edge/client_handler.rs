@@ -74,7 +74,7 @@ impl ClientHandler {
 
     /// Returns the maximum size of a client frame.
     #[must_use]
-    pub fn frame_max_bytes(&self) -> usize {
+    pub(crate) fn frame_max_bytes(&self) -> usize {
         self.edge.limits.frame_max_bytes
     }
 
@@ -210,7 +210,7 @@ impl ClientHandler {
     fn handle_hello(&mut self, hello: Hello, idle: Option<Millis>) {
         let origin = HelloOrigin { connection: self.queue().id, bearer: self.bearer.as_ref(), wall_ms: clock::cluster_ms() };
         counter!(names::MESSAGES_RECEIVED_TOTAL, "type" => "hello").increment(1);
-        let session = match self.edge.open_session_with_use(self.queue(), hello, idle, &origin) {
+        let session = match self.edge.open_session(self.queue(), hello, idle, &origin) {
             Ok(session) => session,
             Err(_) if self.is_closing() => return,
             Err(refusal) => {
@@ -223,7 +223,7 @@ impl ClientHandler {
     }
 
     /// Whether to respond to a ping. Pings count against the message rate limit.
-    pub fn may_pong(&mut self) -> bool {
+    pub(crate) fn may_pong(&mut self) -> bool {
         match self.bucket.take(clock::monotonic_ms()) {
             Verdict::Taken => return true,
             Verdict::Refused => {}

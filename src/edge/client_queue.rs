@@ -131,7 +131,7 @@ impl ClientQueue {
     /// Returns a lower bound on the transit delay of a hello that arrives now. If the client has already closed its
     /// side, it may have reconnected up to a lease ago.
     #[must_use]
-    pub fn hello_waited(&self, now_ms: u64) -> Millis {
+    pub(crate) fn hello_waited(&self, now_ms: u64) -> Millis {
         if self.handle.as_ref().is_some_and(|socket| socket.is_left()) {
             return Millis(self.limits.lease_ms);
         }
@@ -219,7 +219,7 @@ impl ClientQueue {
     }
 
     /// Performs a due action.
-    pub fn attend(&self, due: Due, now_ms: u64) {
+    pub(crate) fn attend(&self, due: Due, now_ms: u64) {
         match due {
             Due::Ping => {
                 self.pinged_at_ms.store(now_ms, Relaxed);

@@ -254,7 +254,7 @@ impl Connections {
     }
 
     /// Checks the timeouts of every connection once.
-    pub fn sweep_once(&self) {
+    pub(crate) fn sweep_once(&self) {
         let (now_ms, wall_ms) = (clock::monotonic_ms(), clock::cluster_ms());
         let due_of = |queue: &Arc<ClientQueue>| queue.due(now_ms, wall_ms).map(|due| (Arc::clone(queue), due));
         // Act outside the map's locks: waking a connection may end it, which removes it from the map.

@@ -91,7 +91,7 @@ impl Ending {
 
     /// Closes a client that is not reading.
     #[must_use]
-    pub fn slow_consumer() -> Ending {
+    pub(crate) fn slow_consumer() -> Ending {
         let refusal = Rejection::new(Code::SlowConsumer, "the client is reading too slowly; hint: reconnect, no deliveries are lost");
         Ending { queued: Queued::Dropped, ..Ending::refused(&refusal) }
     }

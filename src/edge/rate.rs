@@ -31,7 +31,7 @@ impl Rate {
     /// The limit for client messages. The burst is two seconds' worth or one full frame, whichever is larger. The
     /// maximum debt is one second's worth.
     #[must_use]
-    pub fn of_messages(per_second: u32) -> Rate {
+    pub(crate) fn of_messages(per_second: u32) -> Rate {
         let frame = u32::try_from(FRAME_MESSAGES_MAX).unwrap_or(u32::MAX);
         Rate { per_second, burst: per_second.saturating_mul(2).max(frame), owed_max: per_second }
     }
@@ -110,7 +110,7 @@ const SWEEP_MS: u64 = 1_000;
 
 /// Per-user buckets for messages posted outside a connection.
 #[derive(Debug)]
-pub struct Buckets {
+pub(crate) struct Buckets {
     rate: Rate,
     buckets: DashMap<UserId, Bucket>,
     swept_at_ms: AtomicU64,

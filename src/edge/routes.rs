@@ -75,7 +75,7 @@ impl Routes {
     }
 
     /// Retries the pending `Gone` messages.
-    pub fn send_queued_detaches(&self) {
+    pub(crate) fn send_queued_detaches(&self) {
         let waiting = std::mem::take(&mut *self.pending_detaches.lock().unwrap_or_else(PoisonError::into_inner));
         for PendingDetach { shard, gone } in waiting {
             self.detach(shard, gone);
@@ -104,7 +104,7 @@ impl Routes {
     }
 
     /// Waits for [`Routes::wake`].
-    pub async fn woken(&self) {
+    pub(crate) async fn woken(&self) {
         self.woken.notified().await;
     }
 }

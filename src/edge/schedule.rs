@@ -10,7 +10,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use crate::ledger::model::ids::{ConnectionId, ShardId};
 
 /// Maximum number of idle sessions of one shard that re-attach concurrently.
-pub const REATTACHES_MAX: usize = 32;
+pub(crate) const REATTACHES_MAX: usize = 32;
 
 /// The deadlines and re-attach queues of one node. An entry can outlive its session until it is taken.
 #[derive(Debug, Default)]
@@ -29,12 +29,12 @@ struct Reattaches {
 }
 
 impl Schedule {
-    pub fn add_deadline(&self, due_ms: u64, connection: ConnectionId) {
+    pub(crate) fn add_deadline(&self, due_ms: u64, connection: ConnectionId) {
         self.state().deadlines.push(Reverse((due_ms, connection)));
     }
 
     /// Removes and returns the deadlines that have passed.
-    pub fn take_due(&self, now_ms: u64) -> Vec<(u64, ConnectionId)> {
+    pub(crate) fn take_due(&self, now_ms: u64) -> Vec<(u64, ConnectionId)> {
         let deadlines = &mut self.state().deadlines;
         let mut due = Vec::new();
         while deadlines.peek().is_some_and(|Reverse((due_ms, _))| *due_ms <= now_ms) {
@@ -44,7 +44,7 @@ impl Schedule {
     }
 
     /// Returns the earliest deadline, or 0 while sessions wait for a slot.
-    pub fn next_ms(&self) -> u64 {
+    pub(crate) fn next_ms(&self) -> u64 {
         let state = self.state();
         if state.reattaches.values().any(|shard| !shard.waiting.is_empty()) {
             return 0;
@@ -53,7 +53,7 @@ impl Schedule {
     }
 
     /// Takes one of a shard's re-attach slots. Returns `false` if none is free.
-    pub fn take_slot(&self, shard: ShardId) -> bool {
+    pub(crate) fn take_slot(&self, shard: ShardId) -> bool {
         let mut state = self.state();
         let in_flight = &mut state.reattaches.entry(shard).or_default().in_flight;
         let is_free = *in_flight < REATTACHES_MAX;
@@ -61,16 +61,16 @@ impl Schedule {
         is_free
     }
 
-    pub fn release_slot(&self, shard: ShardId) {
+    pub(crate) fn release_slot(&self, shard: ShardId) {
         self.state().reattaches.entry(shard).and_modify(|shard| shard.in_flight -= 1);
     }
 
-    pub fn wait_for_slot(&self, shard: ShardId, connection: ConnectionId) {
+    pub(crate) fn wait_for_slot(&self, shard: ShardId, connection: ConnectionId) {
         self.state().reattaches.entry(shard).or_default().waiting.push_back(connection);
     }
 
     /// Removes and returns one waiting session for each free slot.
-    pub fn take_waiting(&self) -> Vec<ConnectionId> {
+    pub(crate) fn take_waiting(&self) -> Vec<ConnectionId> {
         let mut next = Vec::new();
         for Reattaches { in_flight, waiting } in self.state().reattaches.values_mut() {
             next.extend(waiting.drain(..waiting.len().min(REATTACHES_MAX - *in_flight)));

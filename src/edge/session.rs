@@ -11,11 +11,11 @@
 //! - `late_requests` handles requests left over after a merge.
 //! - `link` moves a link's connection to the target of a merge.
 
-pub mod held;
+pub(crate) mod held;
 mod last_use;
 mod late_requests;
 mod link;
-pub mod pending;
+pub(crate) mod pending;
 mod maintenance;
 mod owner_messages;
 mod probe;
@@ -39,8 +39,8 @@ use held::HeldDeliveries;
 use last_use::LastUse;
 use pending::Pending;
 
-pub use maintenance::ShardObservation;
-pub use owner_messages::EdgeContext;
+pub(crate) use maintenance::ShardObservation;
+pub(crate) use owner_messages::EdgeContext;
 
 /// The state machine of one connection.
 #[derive(Debug)]
@@ -122,7 +122,7 @@ enum Stage {
 
 /// A client message after the hello, with the client's `ref`.
 #[derive(Debug)]
-pub struct ClientRequest {
+pub(crate) struct ClientRequest {
     pub said: DeviceMessage,
     pub reference: Option<i64>,
 }
@@ -135,7 +135,7 @@ impl From<DeviceMessage> for ClientRequest {
 
 /// The result of [`Session::say`].
 #[derive(Debug, Default)]
-pub struct RequestOutcome {
+pub(crate) struct RequestOutcome {
     /// The message to send now. Without an owner, acks, dismisses and requests wait for the next attach.
     pub to_owner: Option<(Owner, ToOwner)>,
     /// Errors to send to the client immediately.
@@ -217,7 +217,7 @@ impl Session {
 
     /// Whether the session is detached from its owner, and waits to attach.
     #[must_use]
-    pub fn is_adrift(&self) -> bool {
+    pub(crate) fn is_adrift(&self) -> bool {
         matches!(self.stage, Stage::Detached { .. })
     }
 
@@ -245,7 +245,7 @@ impl Session {
 
     /// Whether the session's owner is in `term`.
     #[must_use]
-    pub fn is_of_term(&self, term: u64) -> bool {
+    pub(crate) fn is_of_term(&self, term: u64) -> bool {
         self.owner().is_some_and(|owner| owner.term == term)
     }
 
@@ -280,7 +280,7 @@ impl Session {
     }
 
     /// Handles client messages. At most `pending_max` requests may await a response.
-    pub fn submit(&mut self, requests: Vec<ClientRequest>, now: Instant, pending_max: usize) -> RequestOutcome {
+    pub(crate) fn submit(&mut self, requests: Vec<ClientRequest>, now: Instant, pending_max: usize) -> RequestOutcome {
         let mut outcome = RequestOutcome::default();
         if self.stage == Stage::Ended {
             return outcome;
@@ -308,7 +308,7 @@ impl Session {
     }
 
     /// Applies the claims of a renewed token. If they changed, the session re-attaches to pass them to the owner.
-    pub fn renew(&mut self, (tags, issued_at): (Tags, u64), now: Instant) {
+    pub(crate) fn renew(&mut self, (tags, issued_at): (Tags, u64), now: Instant) {
         if tags == self.tags && issued_at == self.issued_at {
             return;
         }

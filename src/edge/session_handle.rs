@@ -73,7 +73,7 @@ impl SessionHandle {
 
     /// Handles the messages of one client frame. Returns the errors to send immediately.
     #[must_use]
-    pub fn submit(self: &Arc<Self>, requests: Vec<ClientRequest>) -> Vec<Rejection> {
+    pub(crate) fn submit(self: &Arc<Self>, requests: Vec<ClientRequest>) -> Vec<Rejection> {
         let now = clock::monotonic();
         let mut session = self.session();
         let had_late = session.has_late();
@@ -90,7 +90,7 @@ impl SessionHandle {
 
     /// Whether the connection ended because of a merge. Acks still apply in that case.
     #[must_use]
-    pub fn is_led_on(&self) -> bool {
+    pub(crate) fn is_led_on(&self) -> bool {
         self.session().is_led_on()
     }
 
@@ -100,7 +100,7 @@ impl SessionHandle {
     }
 
     /// Applies the `tags` and `iat` claims of a renewed token.
-    pub fn renew(self: &Arc<Self>, claims: (Tags, u64)) {
+    pub(crate) fn renew(self: &Arc<Self>, claims: (Tags, u64)) {
         self.session().renew(claims, clock::monotonic());
         self.maintain_now();
     }

@@ -45,12 +45,8 @@ impl Sessions {
     }
 
     /// Opens a session for an admitted hello, and attaches it as soon as its shard has an owner.
-    pub fn open(&self, outbox: Arc<dyn Outbox>, admitted: Admitted) -> Arc<SessionHandle> {
-        self.open_with_use(outbox, admitted, None)
-    }
-
-    /// Like [`Sessions::open`], with the hello's `idle_ms`.
-    fn open_with_use(&self, outbox: Arc<dyn Outbox>, admitted: Admitted, idle: Option<Millis>) -> Arc<SessionHandle> {
+    /// `idle` is the hello's `idle_ms`.
+    pub(super) fn open(&self, outbox: Arc<dyn Outbox>, admitted: Admitted, idle: Option<Millis>) -> Arc<SessionHandle> {
         let handle = SessionHandle::new(Arc::clone(&self.routes), outbox, admitted, idle);
         // Insert before looking up the owner, so that the maintenance task sees the session if the owner changes.
         self.handles.insert(handle.connection, Arc::clone(&handle));
@@ -89,7 +85,7 @@ impl Sessions {
 
     /// Runs maintenance until the table is dropped. Spawn once per node, on a runtime with timers that does not serve
     /// connections.
-    pub async fn run_maintenance(sessions: Weak<Sessions>) {
+    pub(crate) async fn run_maintenance(sessions: Weak<Sessions>) {
         let Some(mut changed) = sessions.upgrade().map(|sessions| sessions.routes.owners.changed()) else { return };
         loop {
             let Some(strong) = sessions.upgrade() else { return };
@@ -106,7 +102,7 @@ impl Sessions {
     }
 
     /// Processes the sessions whose owner changed or whose deadline passed. Returns the delay until the next pass.
-    pub async fn maintain_once(&self) -> Duration {
+    pub(crate) async fn maintain_once(&self) -> Duration {
         let (schedule, now_ms) = (&self.routes.schedule, self.routes.ms(clock::monotonic()));
         let (owners, has_changed) = self.poll_owners();
         let mut due: Vec<_> = schedule.take_waiting().into_iter().filter_map(|id| self.get(id)).collect();
@@ -168,17 +164,7 @@ pub struct OpenSession {
 impl OpenSession {
     /// Opens a session for an admitted hello.
     #[must_use]
-    pub fn attach(sessions: &Arc<Sessions>, queue: &Arc<ClientQueue>, admitted: Admitted) -> OpenSession {
-        OpenSession::attach_with_use(sessions, queue, admitted, None)
-    }
-
-    /// Like [`OpenSession::attach`], with the hello's `idle_ms`.
-    pub(super) fn attach_with_use(
-        sessions: &Arc<Sessions>,
-        queue: &Arc<ClientQueue>,
-        mut admitted: Admitted,
-        idle: Option<Millis>,
-    ) -> OpenSession {
+    pub(super) fn attach(sessions: &Arc<Sessions>, queue: &Arc<ClientQueue>, mut admitted: Admitted, idle: Option<Millis>) -> OpenSession {
         // The client may have abandoned this connection and opened another before the hello arrived.
         admitted.attach.waited = queue.hello_waited(clock::monotonic_ms());
         queue.renew(admitted.expires_at_ms);
@@ -187,7 +173,7 @@ impl OpenSession {
         let (user, device, issued_at) = (admitted.user.clone(), admitted.attach.device.clone(), admitted.attach.issued_at);
         let access = admitted.access;
         let outbox: Arc<dyn Outbox> = queue.clone();
-        let handle = sessions.open_with_use(outbox, admitted, idle);
+        let handle = sessions.open(outbox, admitted, idle);
         OpenSession { user, device, issued_at, access, departure: Departure::Lost, handle, sessions: Arc::clone(sessions) }
     }
 }

@@ -11,7 +11,7 @@ use crate::ledger::model::ids::ConnectionId;
 use crate::telemetry::names;
 
 /// Implements [`ShedLocal`].
-pub struct Shedder {
+pub(crate) struct Shedder {
     pub connections: Arc<Connections>,
     pub sessions: Arc<Sessions>,
 }

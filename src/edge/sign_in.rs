@@ -25,16 +25,12 @@ use crate::telemetry::names;
 
 impl Edge {
     /// Authenticates a hello and opens its session.
+    /// `idle` is the hello's `idle_ms`.
     ///
     /// # Errors
     /// The [`Rejection`] to send before the connection is closed. If a limit turns the client away, the connection is
     /// already closing with a `bye`.
-    pub fn open_session(&self, queue: &Arc<ClientQueue>, hello: Hello, origin: &HelloOrigin<'_>) -> Result<OpenSession, Rejection> {
-        self.open_session_with_use(queue, hello, None, origin)
-    }
-
-    /// Like [`Edge::open_session`], with the hello's `idle_ms`.
-    pub(crate) fn open_session_with_use(
+    pub(crate) fn open_session(
         &self,
         queue: &Arc<ClientQueue>,
         hello: Hello,
@@ -52,7 +48,7 @@ impl Edge {
             admitted.visitor = self.verify_visitor(&token, origin.wall_ms).filter(|visitor| visitor.user != admitted.user).map(Box::new);
         }
         let merge = VisitorMerge::of(&admitted);
-        let session = OpenSession::attach_with_use(&self.sessions, queue, admitted, idle);
+        let session = OpenSession::attach(&self.sessions, queue, admitted, idle);
         if let Some(merge) = merge {
             // The hello times out after the whole request timeout.
             let timeout = Duration::from_millis(self.limits.request_timeout_ms / 2);

@@ -15,7 +15,7 @@ use socket2::{SockRef, Socket};
 
 /// Creates handles, up to a limit.
 #[derive(Clone, Debug)]
-pub struct SocketHandles {
+pub(crate) struct SocketHandles {
     in_use: Arc<AtomicUsize>,
     count_max: usize,
 }
@@ -51,7 +51,7 @@ pub struct SocketHandle {
 
 impl SocketHandle {
     /// Shuts the socket down for all of its handles.
-    pub fn shut(&self) {
+    pub(crate) fn shut(&self) {
         // This fails if the peer closed first, which is fine.
         let _ = self.socket.shutdown(Shutdown::Both);
     }
@@ -60,7 +60,7 @@ impl SocketHandle {
     ///
     /// # Errors
     /// The OS error.
-    pub fn reset_on_close(&self) -> io::Result<()> {
+    pub(crate) fn reset_on_close(&self) -> io::Result<()> {
         self.socket.set_linger(Some(Duration::ZERO))
     }
 
@@ -68,14 +68,14 @@ impl SocketHandle {
     ///
     /// # Errors
     /// The OS error.
-    pub fn close_normally(&self) -> io::Result<()> {
+    pub(crate) fn close_normally(&self) -> io::Result<()> {
         self.socket.set_linger(None)
     }
 
     /// Whether the peer has closed its side, even if earlier data is still unread.
     #[cfg(target_os = "linux")]
     #[must_use]
-    pub fn is_left(&self) -> bool {
+    pub(crate) fn is_left(&self) -> bool {
         let mut fds = [PollFd::new(&self.socket, PollFlags::RDHUP)];
         poll(&mut fds, Some(&Timespec { tv_sec: 0, tv_nsec: 0 })).is_ok_and(|count| count > 0)
     }
@@ -83,7 +83,7 @@ impl SocketHandle {
     /// Always `false`, because other systems report this only through a read.
     #[cfg(not(target_os = "linux"))]
     #[must_use]
-    pub fn is_left(&self) -> bool {
+    pub(crate) fn is_left(&self) -> bool {
         false
     }
 }

@@ -14,7 +14,7 @@ use crate::protocol::token::{Claims, TokenError, Verifier};
 use crate::util::clock;
 
 /// Minimum interval between refreshes triggered by unknown keys.
-pub const REFRESH_INTERVAL_MIN: Duration = Duration::from_secs(30);
+pub(crate) const REFRESH_INTERVAL_MIN: Duration = Duration::from_secs(30);
 /// Maximum time that a client waits for a refresh.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -37,7 +37,7 @@ struct Refresh {
 }
 
 /// Resolves when a refresh completes or times out.
-pub type RefreshDone = Pin<Box<dyn Future<Output = ()> + Send>>;
+pub(crate) type RefreshDone = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 impl TokenKeys {
     /// Uses keys from the configuration.
@@ -49,7 +49,7 @@ impl TokenKeys {
     /// Uses keys from a URL, starting with those in `verifier`. The fetching task waits on [`TokenKeys::wanted`] and
     /// calls [`TokenKeys::answered`] after each fetch.
     #[must_use]
-    pub fn of_address(verifier: Verifier) -> TokenKeys {
+    pub(crate) fn of_address(verifier: Verifier) -> TokenKeys {
         let refresh = Refresh {
             requested: Notify::new(),
             fetch_count: watch::Sender::new(0),
@@ -84,7 +84,7 @@ impl TokenKeys {
 
     /// If the token's key is unknown and a refresh may supply it, returns a future to await before verifying the token.
     #[must_use]
-    pub fn until_known(&self, token: &str) -> Option<RefreshDone> {
+    pub(crate) fn until_known(&self, token: &str) -> Option<RefreshDone> {
         let refresh = self.refresh.as_ref().filter(|_| !self.verifier.load().knows_key_of(token))?;
         let mut fetch_count = refresh.fetch_count.subscribe();
         let is_in_flight = *fetch_count.borrow() == 0 || refresh.is_in_flight.load(Ordering::Acquire);
@@ -102,7 +102,7 @@ impl TokenKeys {
     }
 
     /// Waits until a token with an unknown key triggers a refresh.
-    pub async fn refresh_requested(&self) {
+    pub(crate) async fn refresh_requested(&self) {
         match &self.refresh {
             Some(refresh) => refresh.requested.notified().await,
             None => std::future::pending().await,

@@ -30,7 +30,7 @@ pub struct ClientEvent {
 
 impl ClientEvent {
     /// Submits the event and returns the response for the client.
-    pub async fn submit(self, events: &Events) -> Batch {
+    pub(crate) async fn submit(self, events: &Events) -> Batch {
         // A token without `iat` gets 1, which is earlier than any sign-out time.
         let issued_at = self.issued_at.max(1);
         let result = match self.is_visitor {

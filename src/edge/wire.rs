@@ -50,7 +50,7 @@ const CONTROL_MAX_BYTES: usize = 125;
 ///
 /// # Errors
 /// A [`Violation`], after which no further input can be read.
-pub fn take_frame(buffer: &mut BytesMut, payload_max_bytes: usize) -> Result<Option<Frame>, Violation> {
+pub(crate) fn take_frame(buffer: &mut BytesMut, payload_max_bytes: usize) -> Result<Option<Frame>, Violation> {
     let Some(header) = read_header(buffer)? else { return Ok(None) };
     if header.payload_bytes > payload_max_bytes {
         return Err(Violation::TooLarge);
@@ -106,7 +106,7 @@ pub(super) mod tests {
     use super::*;
 
     /// Builds a client frame whose first byte is `head`.
-    pub fn masked(head: u8, payload: &[u8]) -> Vec<u8> {
+    pub(crate) fn masked(head: u8, payload: &[u8]) -> Vec<u8> {
         let mut bytes = vec![head];
         match payload.len() {
             short @ 0..=125 => bytes.push(0x80 | short as u8),

@@ -18,7 +18,7 @@ use xxhash_rust::xxh3::xxh3_128;
 static GZIPPED: LazyLock<DashMap<u128, Arc<OnceCell<Bytes>>>> = LazyLock::new(DashMap::new);
 
 /// A file embedded in the binary.
-pub struct Asset {
+pub(crate) struct Asset {
     name: &'static str,
     text: &'static str,
 }

@@ -8,21 +8,21 @@
 //! `docs/reference/http-api.md` and `docs/reference/client-protocol.md` for the external behaviour.
 
 pub mod middleware;
-pub mod request;
-pub mod api;
+pub(crate) mod request;
+pub(crate) mod api;
 mod export;
-pub mod admin;
+pub(crate) mod admin;
 pub mod clients;
 pub mod spec;
 pub mod server;
-pub mod asset;
-pub mod console;
+pub(crate) mod asset;
+pub(crate) mod console;
 pub(crate) mod sso;
-pub mod views;
+pub(crate) mod views;
 pub(crate) mod survey_page;
 pub(crate) mod visitors;
 pub mod routes;
-pub mod state;
+pub(crate) mod state;
 pub mod problem;
 #[cfg(test)]
 mod tests;

@@ -14,7 +14,7 @@ use crate::protocol::api::fields::BodyError;
 use crate::protocol::code::Code;
 
 /// The media type of a problem document.
-pub const CONTENT_TYPE: &str = "application/problem+json";
+pub(crate) const CONTENT_TYPE: &str = "application/problem+json";
 /// Default `Retry-After` for retryable errors.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
@@ -84,7 +84,7 @@ impl Problem {
 
     /// Returns the retry delay in seconds, rounded up, or `None` if a retry cannot succeed.
     #[must_use]
-    pub fn retry_after_seconds(&self) -> Option<u64> {
+    pub(crate) fn retry_after_seconds(&self) -> Option<u64> {
         let wait = self.retry_after?;
         Some((wait.as_secs() + u64::from(wait.subsec_nanos() > 0)).max(1))
     }
@@ -103,7 +103,7 @@ impl Problem {
 
     /// Returns the offending field, if any.
     #[must_use]
-    pub fn named_field(&self) -> Option<&str> {
+    pub(crate) fn named_field(&self) -> Option<&str> {
         self.members.get("field").and_then(Value::as_str)
     }
 
@@ -171,12 +171,12 @@ impl From<BodyError> for Problem {
 }
 
 /// Responds with 404 to a path that matches no route.
-pub async fn no_route(request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn no_route(request: HttpRequest) -> Result<HttpResponse, Problem> {
     Err(Problem::new(Code::NotFound, format!("unknown route {}; hint: /openapi.json lists all routes", request.uri().path())))
 }
 
 /// Returns a fallback route that responds with 405. Allowing GET implies HEAD, which the `exchange` middleware handles.
-pub fn other_methods(allow: impl Into<String>) -> Route {
+pub(crate) fn other_methods(allow: impl Into<String>) -> Route {
     let mut allow: String = allow.into();
     if allow.split(", ").any(|method| method == "GET") {
         allow.push_str(", HEAD");
@@ -188,7 +188,7 @@ pub fn other_methods(allow: impl Into<String>) -> Route {
 }
 
 /// Converts errors from actix-web's extractors to problems.
-pub fn extractor_errors(app: &mut web::ServiceConfig) {
+pub(crate) fn extractor_errors(app: &mut web::ServiceConfig) {
     let bad = |detail: String| Problem::new(Code::BadRequest, detail);
     app.app_data(web::PathConfig::default().error_handler(move |error, _| bad(format!("the path is not valid: {error}")).into()))
         .app_data(web::QueryConfig::default().error_handler(move |error, _| bad(format!("the query is not valid: {error}")).into()))

@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use crate::edge::issued_tokens::{IssuedTokens, Keys};
-pub use crate::interfaces::calls::{CallError, Users};
+pub(crate) use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::owners::Owners;
 use crate::interfaces::{Read, ReadError};
 use crate::ledger::model::ids::UserId;
@@ -112,13 +112,13 @@ impl Api {
     }
 
     /// Ends all current and future outcome streams and long polls. Part of graceful shutdown.
-    pub fn close_feeds(&self) {
+    pub(crate) fn close_feeds(&self) {
         self.feeds_open.send_replace(false);
     }
 
     /// Returns a flag that becomes `false` when feeds must close.
     #[must_use]
-    pub fn feeds_open(&self) -> watch::Receiver<bool> {
+    pub(crate) fn feeds_open(&self) -> watch::Receiver<bool> {
         self.feeds_open.subscribe()
     }
 
@@ -134,7 +134,7 @@ impl Api {
     ///
     /// # Errors
     /// [`ReadError`].
-    pub async fn now_known_as(&self, user: &UserId) -> Result<UserId, ReadError> {
+    pub(crate) async fn now_known_as(&self, user: &UserId) -> Result<UserId, ReadError> {
         let mut user = user.clone();
         for _ in 0..IDS_MAX {
             match self.read.merged_into(&user).await? {

@@ -31,7 +31,7 @@ const STATUS_CACHING: &str = "public, max-age=10";
 
 /// Whether a visitor could get anything.
 #[derive(Serialize, ToSchema)]
-pub struct VisitorStatus {
+pub(crate) struct VisitorStatus {
     /// Whether visitors are enabled and a campaign for them is running.
     pub active: bool,
 }
@@ -65,7 +65,7 @@ pub fn routes(app: &mut web::ServiceConfig) {
         (status = 503, description = "`unavailable`: the campaigns cannot be read."),
     ),
 )]
-pub async fn status(
+pub(crate) async fn status(
     api: web::Data<Api>,
     campaigns: web::Data<Campaigns>,
     clients: web::Data<ClientEdge>,
@@ -88,7 +88,7 @@ pub async fn status(
         (status = 429, description = "`rate_limited`: the address has reached `visitors.per_address`, or the node is overloaded. Retry after `Retry-After`."),
     ),
 )]
-pub async fn create(api: web::Data<Api>, clients: web::Data<ClientEdge>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn create(api: web::Data<Api>, clients: web::Data<ClientEdge>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let origin = origin::check(&request, &clients.allowed_origins)?;
     Ok(respond(&origin, "no-store", issue(&api, &request)))
 }

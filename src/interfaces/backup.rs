@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 use crate::ledger::model::ids::ShardId;
 
 /// Limit on concurrent exports per node. Each export keeps a version of the ledger in memory until it has been read.
-pub const EXPORTS_MAX: usize = 2;
+pub(crate) const EXPORTS_MAX: usize = 2;
 
 /// Why this node cannot export a shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -81,7 +81,7 @@ pub enum CutError {
 
 /// Exports the shards of a cut.
 #[async_trait]
-pub trait Cuts: Send + Sync {
+pub(crate) trait Cuts: Send + Sync {
     /// Streams a shard's part of a cut, once. The request for shard 0 takes the cut.
     ///
     /// # Errors

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 /// Recently received event names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct EventNames {
+pub(crate) struct EventNames {
     /// When each name was last received.
     pub last_at: BTreeMap<String, u64>,
     /// No name that was received after this time is missing.
@@ -16,7 +16,7 @@ pub struct EventNames {
 
 /// Collects the event names of all nodes.
 #[async_trait]
-pub trait ClusterEvents: Send + Sync {
+pub(crate) trait ClusterEvents: Send + Sync {
     /// Returns the combined names, and the nodes that did not report theirs.
     async fn event_names(&self) -> (EventNames, Vec<String>);
 }

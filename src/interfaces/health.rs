@@ -5,28 +5,28 @@ use serde::{Deserialize, Serialize};
 /// The codes of problems. They appear in the API and in metrics, so they never change.
 pub mod codes {
     // Derived from the cluster's state.
-    pub const NOT_JOINED: &str = "not_joined";
-    pub const NO_QUORUM: &str = "no_quorum";
-    pub const NO_LEADER: &str = "no_leader";
+    pub(crate) const NOT_JOINED: &str = "not_joined";
+    pub(crate) const NO_QUORUM: &str = "no_quorum";
+    pub(crate) const NO_LEADER: &str = "no_leader";
     pub(crate) const QUORUM_BEHIND: &str = "quorum_behind";
-    pub const TOO_FEW_REPLICAS: &str = "too_few_replicas";
-    pub const REPLICAS_BEHIND: &str = "replicas_behind";
-    pub const METADATA_AT_RISK: &str = "metadata_at_risk";
-    pub const NODE_UNREACHABLE: &str = "node_unreachable";
-    pub const NODE_NOT_READY: &str = "node_not_ready";
-    pub const NODE_JOINING: &str = "node_joining";
-    pub const NODE_DRAINING: &str = "node_draining";
-    pub const NODE_LEAVING: &str = "node_leaving";
+    pub(crate) const TOO_FEW_REPLICAS: &str = "too_few_replicas";
+    pub(crate) const REPLICAS_BEHIND: &str = "replicas_behind";
+    pub(crate) const METADATA_AT_RISK: &str = "metadata_at_risk";
+    pub(crate) const NODE_UNREACHABLE: &str = "node_unreachable";
+    pub(crate) const NODE_NOT_READY: &str = "node_not_ready";
+    pub(crate) const NODE_JOINING: &str = "node_joining";
+    pub(crate) const NODE_DRAINING: &str = "node_draining";
+    pub(crate) const NODE_LEAVING: &str = "node_leaving";
 
     // Reported by a node about itself.
-    pub const DISK_STALLED: &str = "disk_stalled";
-    pub const DISK_DAMAGED: &str = "disk_damaged";
-    pub const LINK_BROKEN: &str = "link_broken";
-    pub const BACKUP_FAILING: &str = "backup_failing";
-    pub const BACKUP_OVERDUE: &str = "backup_overdue";
-    pub const LEDGER_FULL: &str = "ledger_full";
-    pub const LEDGER_NEARLY_FULL: &str = "ledger_nearly_full";
-    pub const RESPONSE_STORE_NEARLY_FULL: &str = "response_store_nearly_full";
+    pub(crate) const DISK_STALLED: &str = "disk_stalled";
+    pub(crate) const DISK_DAMAGED: &str = "disk_damaged";
+    pub(crate) const LINK_BROKEN: &str = "link_broken";
+    pub(crate) const BACKUP_FAILING: &str = "backup_failing";
+    pub(crate) const BACKUP_OVERDUE: &str = "backup_overdue";
+    pub(crate) const LEDGER_FULL: &str = "ledger_full";
+    pub(crate) const LEDGER_NEARLY_FULL: &str = "ledger_nearly_full";
+    pub(crate) const RESPONSE_STORE_NEARLY_FULL: &str = "response_store_nearly_full";
     pub(crate) const RELOAD_FAILED: &str = "reload_failed";
     pub(crate) const CERTIFICATE_EXPIRED: &str = "certificate_expired";
     pub(crate) const HANDSHAKE_FAILING: &str = "handshake_failing";
@@ -61,13 +61,13 @@ impl HealthProblem {
 
     /// Whether the node that reports this problem gives up its leaderships and gets no new ones.
     #[must_use]
-    pub fn prevents_leading(&self) -> bool {
+    pub(crate) fn prevents_leading(&self) -> bool {
         self.is_about_the_disk() || self.code == codes::LINK_BROKEN
     }
 
     /// Whether the node that reports this problem cannot rely on its disk.
     #[must_use]
-    pub fn is_about_the_disk(&self) -> bool {
+    pub(crate) fn is_about_the_disk(&self) -> bool {
         [codes::DISK_STALLED, codes::DISK_DAMAGED].contains(&self.code.as_str())
     }
 }

@@ -76,19 +76,6 @@ pub enum NodeState {
 impl NodeState {
     pub const ALL: [NodeState; 6] =
         [NodeState::Joining, NodeState::Ready, NodeState::NotReady, NodeState::Draining, NodeState::Leaving, NodeState::Unreachable];
-
-    /// Returns the name used in the API.
-    #[must_use]
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            NodeState::Joining => "joining",
-            NodeState::Ready => "ready",
-            NodeState::NotReady => "not_ready",
-            NodeState::Draining => "draining",
-            NodeState::Leaving => "leaving",
-            NodeState::Unreachable => "unreachable",
-        }
-    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

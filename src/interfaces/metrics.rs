@@ -134,7 +134,7 @@ pub struct MemberMetrics {
 
 /// Collects this node's metrics.
 #[async_trait]
-pub trait LocalMetrics: Send + Sync {
+pub(crate) trait LocalMetrics: Send + Sync {
     /// Returns the current metrics. Takes about a millisecond, on a thread other than the caller's.
     async fn measure(&self) -> NodeMetrics;
 }

@@ -67,7 +67,7 @@ impl DeviceMessage {
     }
 
     /// Sets the number of a message that expects a response. Other messages are unchanged.
-    pub fn set_number(&mut self, new: u64) {
+    pub(crate) fn set_number(&mut self, new: u64) {
         if let DeviceMessage::Ack { number, .. } | DeviceMessage::Request { number, .. } = self {
             *number = new;
         }

@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
 /// Maximum number of connections that one request may close.
-pub const SHED_COUNT_MAX: u64 = 1_000;
+pub(crate) const SHED_COUNT_MAX: u64 = 1_000;
 
 /// Why a request to shed connections failed. Sent between nodes, so new variants go last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
@@ -31,7 +31,7 @@ pub trait Shed: Send + Sync {
 }
 
 /// Sheds connections of this node.
-pub trait ShedLocal: Send + Sync {
+pub(crate) trait ShedLocal: Send + Sync {
     /// Asks up to `count` clients to reconnect, and returns how many were asked. Does not wait for them to close.
     fn shed(&self, count: u64) -> u64;
 }

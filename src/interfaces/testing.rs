@@ -26,7 +26,7 @@ impl Source for Mutex<Ledger> {
 }
 
 /// Answers a query as of the ledger's last command.
-pub fn answer_from(ledger: &Ledger, query: &Query) -> Result<Answer, ReadError> {
+pub(crate) fn answer_from(ledger: &Ledger, query: &Query) -> Result<Answer, ReadError> {
     Ok(match query.look_up(ledger, || ledger.now().max(LedgerTime(1)))? {
         Lookup::Ready(answer) => answer,
         Lookup::Unlocked(finish) | Lookup::Blocking(finish) => finish(),

@@ -226,7 +226,7 @@ impl Ledger {
     }
 
     /// Replaces in-memory outcome segments with their file-backed copies. The logical state does not change.
-    pub fn outcomes_spilled(&mut self, copies: Vec<(Spillable, Bytes)>) {
+    pub(crate) fn outcomes_spilled(&mut self, copies: Vec<(Spillable, Bytes)>) {
         self.outcomes.spilled(copies);
     }
 }

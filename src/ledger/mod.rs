@@ -75,17 +75,17 @@ pub mod outcomes;
 pub mod audit;
 pub mod responses;
 pub mod campaign;
-pub mod user;
+pub(crate) mod user;
 pub mod capacity;
 pub mod features;
 mod hooks;
 pub mod merge;
 pub mod storage;
 #[expect(clippy::module_inception, reason = "`Ledger` is the main type of this module")]
-pub mod ledger;
+pub(crate) mod ledger;
 pub mod apply;
 pub mod reads;
-pub mod invariants;
+pub(crate) mod invariants;
 
 pub use ledger::Ledger;
 pub use model::command::Command;

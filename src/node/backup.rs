@@ -2,11 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
-pub use crate::interfaces::backup::CutError;
 pub use crate::ledger::model::ids::ShardId;
-pub use crate::shard::backup::data_dir::DataDirs;
-pub use crate::shard::backup::file::{BackupHeader, FileError, Writer};
-pub use crate::shard::backup::restore::{Input, RestoreError, Summary, check, check_for, check_input};
+pub(crate) use crate::shard::backup::data_dir::DataDirs;
+pub use crate::shard::backup::file::{BackupHeader, Writer};
+pub use crate::shard::backup::restore::Summary;
+pub(crate) use crate::shard::backup::restore::{Input, RestoreError, check};
 
 use super::{drill, file_ownership};
 use crate::config::Config;
@@ -21,7 +21,7 @@ use crate::shard::data_dir::set_aside;
 ///
 /// # Errors
 /// Returns [`RestoreError`] if the data cannot be moved.
-pub fn make_room(data_dir: &Path) -> Result<Option<PathBuf>, RestoreError> {
+pub(crate) fn make_room(data_dir: &Path) -> Result<Option<PathBuf>, RestoreError> {
     Ok(set_aside::make_room(data_dir)?)
 }
 
@@ -31,15 +31,7 @@ pub fn make_room(data_dir: &Path) -> Result<Option<PathBuf>, RestoreError> {
 /// # Errors
 /// Returns [`RestoreError`] if the backup or the directory is unusable.
 pub fn restore(file: &Path, config: &Config, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
-    restore_input(Input::open(file)?, config, done)
-}
-
-/// Like [`restore`], but reads from `input`.
-///
-/// # Errors
-/// Returns [`RestoreError`] if the backup or the directory is unusable.
-pub fn restore_input(input: Input, config: &Config, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
-    restore_with_contacts(input, config, done).map(|restored| restored.summary)
+    restore_with_contacts(Input::open(file)?, config, done).map(|restored| restored.summary)
 }
 
 /// A completed restore.
@@ -49,13 +41,13 @@ pub(crate) struct Restored {
     pub contacts: Vec<String>,
 }
 
-/// Like [`restore_input`], but also finds what the restored node will contact.
+/// Like [`restore`], but reads from `input`, and also finds what the restored node will contact.
 pub(crate) fn restore_with_contacts(input: Input, config: &Config, done: impl FnMut(u16)) -> Result<Restored, RestoreError> {
     let (data_dir, name) = (&config.node.data_dir, &config.node.name);
     let node = NewNode { data_dir, shard_count: config.cluster.shards, name, new_note: webhooks::restored_note };
     let mut destinations = Vec::new();
     let find_webhooks = |ledger: &Ledger| destinations.extend(webhooks::destinations(&ledger.feed_state()));
-    let restored = restore::restore_and_inspect(input, &node, find_webhooks, done);
+    let restored = restore::restore(input, &node, find_webhooks, done);
     // Run this after a failure too, because the lock file may be new.
     let transferred = file_ownership::leave_to_owner(node.data_dir);
     let summary = restored?;

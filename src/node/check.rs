@@ -24,7 +24,7 @@ use crate::util::clock;
 
 /// Returns all problems, by configuration key.
 #[must_use]
-pub fn check(config: &Config) -> Vec<Problem> {
+pub(crate) fn check(config: &Config) -> Vec<Problem> {
     let Config { auth, cluster, http, .. } = config;
     let mut problems = expired(config);
     if auth.has_token_key()
@@ -69,7 +69,7 @@ pub fn check(config: &Config) -> Vec<Problem> {
 /// Returns a warning if the current user cannot write to the data directory. This is not an error, because a
 /// configuration is often checked by another user or on another machine.
 #[must_use]
-pub fn advice(config: &Config) -> Option<String> {
+pub(crate) fn advice(config: &Config) -> Option<String> {
     let data_dir = &config.node.data_dir;
     let is_written = config.node.written_dir().is_some() || !secrets::are_configured(config);
     let error = is_written.then(|| check_writable(data_dir).err()).flatten()?;
@@ -81,7 +81,7 @@ pub fn advice(config: &Config) -> Option<String> {
 /// Returns a warning if scheduled backups go to a local directory that is missing. This is not an error, because its
 /// volume may be mounted only for the node.
 #[must_use]
-pub fn backup_advice(config: &Config) -> Option<String> {
+pub(crate) fn backup_advice(config: &Config) -> Option<String> {
     let BackupUrl::File(path) = config.backup.url.as_deref()?.parse().ok()? else { return None };
     (!path.is_dir()).then(|| {
         format!("backup.url names {path:?}, which is not an accessible directory, so scheduled backups will fail; hint: mount its volume, or create it")
@@ -90,7 +90,7 @@ pub fn backup_advice(config: &Config) -> Option<String> {
 
 /// Returns a warning if the configured ledger limit does not fit in the memory available to this process.
 #[must_use]
-pub fn memory_advice(config: &Config) -> Option<String> {
+pub(crate) fn memory_advice(config: &Config) -> Option<String> {
     super::memory::advice(config, crate::telemetry::available_memory())
 }
 
@@ -170,7 +170,7 @@ fn now() -> UnixTime {
 /// Reports certificates that are expired or not yet valid. The node still starts with them, because it is also needed
 /// as a replica.
 #[must_use]
-pub fn expired(config: &Config) -> Vec<Problem> {
+pub(crate) fn expired(config: &Config) -> Vec<Problem> {
     let named = [("http.tls_cert", &config.http.tls_cert), ("cluster.tls_cert", &config.cluster.tls_cert)];
     let chain_validity_problem = |(key, path): (&str, &Option<_>)| Some(problem(key, chain_validity_problem(Option::as_deref(path)?)?));
     named.into_iter().filter_map(chain_validity_problem).collect()

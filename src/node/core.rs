@@ -304,12 +304,6 @@ impl NodeCore {
         self.clustered.directory.is_reachable(node)
     }
 
-    /// Whether the node has all its assigned replicas and is ready.
-    #[must_use]
-    pub fn has_caught_up(&self) -> bool {
-        self.clustered.directory.catching_up().is_complete() && self.clustered.directory.not_ready_reasons().is_empty()
-    }
-
     /// Returns a receiver that becomes `Some` when the other members reject this process. A permanent rejection is on
     /// disk by then.
     #[must_use]

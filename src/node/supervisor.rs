@@ -48,7 +48,7 @@ async fn supervise(shards: Weak<Shards>, links: Arc<Links>, has_rejected_setting
 /// no signal is lost and none terminates the process directly. As PID 1 in a container, the process would ignore these
 /// signals without a handler.
 #[derive(Debug)]
-pub struct Signals {
+pub(crate) struct Signals {
     terminate: Signal,
     interrupt: Signal,
 }

@@ -234,7 +234,7 @@ pub(super) fn post(config: &Config) -> Arc<dyn Post> {
     let is_local = config.http.listen.ip().is_loopback();
     let addresses = Addresses { allowed: config.webhooks.allowed_networks.clone(), is_local, lookup: Arc::new(SystemLookup) };
     let proxy = config.webhooks.proxy.as_ref().map(|url| crate::config::ProxyUrl::parse(url).expect("the configuration was validated"));
-    Arc::new(HttpPost::with_proxy(addresses, proxy))
+    Arc::new(HttpPost::new(addresses, proxy))
 }
 
 pub(super) fn hooks(secrets: &[Secret], clustered: &Clustered, post: Arc<dyn Post>) -> Arc<Hooks> {

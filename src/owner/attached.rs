@@ -14,7 +14,7 @@ use crate::util::clock;
 
 /// A connection that an edge asked to attach. If it is dropped without being released, its actor has died, and the drop
 /// asks the edge to re-attach.
-pub struct AttachedConnection {
+pub(crate) struct AttachedConnection {
     pub connection: ConnectionId,
     pub device: DeviceId,
     /// The node that holds the socket.
@@ -127,7 +127,7 @@ impl Drop for AttachedConnection {
 }
 
 /// A re-attach request that could not be sent to an edge yet.
-pub struct PendingReattach {
+pub(crate) struct PendingReattach {
     sender: Arc<dyn EdgeSender>,
     to_edge: ToEdge,
     tries: u32,
@@ -149,13 +149,13 @@ impl PendingReattach {
 }
 
 /// Builds the message that asks an edge to re-attach.
-pub fn reattach_request(attempt: Attempt, shard: ShardId, term: u64) -> ToEdge {
+pub(crate) fn reattach_request(attempt: Attempt, shard: ShardId, term: u64) -> ToEdge {
     ToEdge { attempt, shard, term, items: vec![Item::NotNow] }
 }
 
 /// All connections of one user.
 #[derive(Debug, Default)]
-pub struct AttachedConnections {
+pub(crate) struct AttachedConnections {
     all: Vec<AttachedConnection>,
     order: u64,
 }

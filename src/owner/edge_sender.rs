@@ -34,7 +34,7 @@ pub enum NotDelivered {
 }
 
 /// Sends to the connections on another node.
-pub struct LinkSender {
+pub(crate) struct LinkSender {
     peers: Arc<dyn Peers>,
     payloads: Arc<PayloadCache>,
     node: NodeId,

@@ -70,13 +70,13 @@ impl Mailbox {
     ///
     /// # Errors
     /// [`NotSent::Gone`].
-    pub fn insist(&self, message: ToUser) -> Result<(), NotSent> {
+    pub(crate) fn insist(&self, message: ToUser) -> Result<(), NotSent> {
         self.waiting_count.fetch_add(1, Ordering::AcqRel);
         self.enqueue(message)
     }
 
     /// Whether a node may have connections of this user.
-    pub fn may_have_edge(&self, node: NodeId) -> bool {
+    pub(crate) fn may_have_edge(&self, node: NodeId) -> bool {
         self.edges.load(Ordering::Acquire) & edge_bit(node) != 0
     }
 
@@ -104,12 +104,12 @@ impl Mailbox {
     }
 
     /// Records that a message has left the mailbox.
-    pub fn entered(&self) {
+    pub(crate) fn entered(&self) {
         self.waiting_count.fetch_sub(1, Ordering::AcqRel);
     }
 
     /// Whether the mailbox is empty. The result is stable only under the registry's lock.
-    pub fn nobody_waits(&self) -> bool {
+    pub(crate) fn nobody_waits(&self) -> bool {
         self.waiting_count.load(Ordering::Acquire) == 0
     }
 }

@@ -8,11 +8,11 @@
 
 pub mod limits;
 pub mod session_message;
-pub mod edge_sender;
-pub mod payload_cache;
-pub mod mailbox;
+pub(crate) mod edge_sender;
+pub(crate) mod payload_cache;
+pub(crate) mod mailbox;
 pub mod registry;
-pub mod work;
-pub mod attached;
-pub mod recent;
-pub mod user;
+pub(crate) mod work;
+pub(crate) mod attached;
+pub(crate) mod recent;
+pub(crate) mod user;

@@ -45,7 +45,7 @@ type Table = [Option<Slot>; SLOT_COUNT];
 
 /// The recent payloads sent to, or received from, each node. Use one cache per direction.
 #[derive(Default)]
-pub struct PayloadCache(Mutex<HashMap<NodeId, Table>>);
+pub(crate) struct PayloadCache(Mutex<HashMap<NodeId, Table>>);
 
 impl PayloadCache {
     /// Calls `send` with the items and the ID of their first large payload, which is emptied if `node` already has it.

@@ -14,7 +14,7 @@ const ENTRIES_MAX: usize = 64;
 
 /// The keys most recently confirmed as settled, each with the device that got the confirm.
 #[derive(Debug, Default)]
-pub struct RecentlySettled {
+pub(crate) struct RecentlySettled {
     keys: VecDeque<(WindowId, EngagementId, DeviceId)>,
 }
 
@@ -39,7 +39,7 @@ impl RecentlySettled {
 
 /// The most recent notices that await a `seen`.
 #[derive(Debug, Default)]
-pub struct UnseenNotices {
+pub(crate) struct UnseenNotices {
     unseen: VecDeque<(EngagementId, DeviceId)>,
 }
 

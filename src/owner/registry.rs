@@ -59,7 +59,7 @@ pub struct ClusterUsers(OnceLock<Weak<dyn Users>>);
 
 impl ClusterUsers {
     /// Sets the handle.
-    pub fn lead_to(&self, users: &Arc<dyn Users>) {
+    pub(crate) fn lead_to(&self, users: &Arc<dyn Users>) {
         // Later calls would pass the same value.
         self.0.get_or_init(|| Arc::downgrade(users));
     }
@@ -105,7 +105,7 @@ impl Registry {
     }
 
     /// Sets where commands for merged IDs are forwarded.
-    pub fn lead_to(&self, users: &Arc<dyn Users>) {
+    pub(crate) fn lead_to(&self, users: &Arc<dyn Users>) {
         self.shared.everyone.lead_to(users);
     }
 
@@ -116,8 +116,8 @@ impl Registry {
     }
 
     /// Returns the number of live actors.
-    #[must_use]
-    pub fn actor_count(&self) -> usize {
+    #[cfg(test)]
+    pub(crate) fn actor_count(&self) -> usize {
         self.count.load(Relaxed)
     }
 
@@ -152,7 +152,7 @@ impl Registry {
 
     /// Starts the lease of every connection on `node` after its link broke. The lease runs until the connection
     /// re-attaches. Scans all actors, so do not call this on a latency-sensitive thread.
-    pub fn edge_lost(&self, node: NodeId) {
+    pub(crate) fn edge_lost(&self, node: NodeId) {
         for mailbox in self.mailboxes.iter().filter(|mailbox| mailbox.may_have_edge(node) && !mutant!(LostEdgeKeepsAll)) {
             mailbox.send(ToUser::EdgeLost(node));
         }
@@ -160,7 +160,7 @@ impl Registry {
 
     /// Returns a user's shard and, if this node owns it, the term.
     #[must_use]
-    pub fn shard_and_term(&self, user: &UserId) -> (ShardId, Option<u64>) {
+    pub(crate) fn shard_and_term(&self, user: &UserId) -> (ShardId, Option<u64>) {
         let shard = self.shared.owners.shard_of(user);
         (shard, self.shared.terms.of(shard))
     }
@@ -172,7 +172,7 @@ impl Registry {
 
     /// Whether the user's mailbox is empty.
     #[cfg(test)]
-    pub fn nobody_waits_for(&self, user: &UserId) -> bool {
+    pub(crate) fn nobody_waits_for(&self, user: &UserId) -> bool {
         self.mailboxes.get(user).is_none_or(|mailbox| mailbox.nobody_waits())
     }
 
@@ -548,7 +548,7 @@ impl OwnedShards {
         self.set(shard, term);
     }
 
-    pub fn disown(&self, shard: ShardId) {
+    pub(crate) fn disown(&self, shard: ShardId) {
         self.set(shard, 0);
     }
 

@@ -86,7 +86,7 @@ pub struct Notice {
 
 /// A command waiting to be proposed.
 #[derive(Debug)]
-pub struct QueuedCommand {
+pub(crate) struct QueuedCommand {
     pub command: Command,
     /// The recipient of the result.
     pub asker: ReplyTo,
@@ -164,7 +164,7 @@ pub struct PostingDevice {
 }
 
 /// Ensures that the actor gets exactly one result per command. If dropped early, it reports [`ProposeError::Unknown`].
-pub struct ReplyGuard {
+pub(crate) struct ReplyGuard {
     mailbox: Arc<Mailbox>,
     epoch: u32,
     reply_to: Option<ReplyTo>,
@@ -199,14 +199,14 @@ impl Drop for ReplyGuard {
 
 /// The items that one actor step sends, grouped by connection.
 #[derive(Debug, Default)]
-pub struct StepOutput {
+pub(crate) struct StepOutput {
     /// One part per affected connection.
     pub parts: Vec<ConnectionItems>,
 }
 
 /// The items for one connection.
 #[derive(Debug)]
-pub struct ConnectionItems {
+pub(crate) struct ConnectionItems {
     pub connection: ConnectionId,
     pub items: Vec<Item>,
 }

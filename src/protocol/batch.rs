@@ -53,7 +53,7 @@ impl Batch {
 
     /// Returns the approximate frame size.
     #[must_use]
-    pub fn len_bytes(&self) -> usize {
+    pub(crate) fn len_bytes(&self) -> usize {
         self.text.len()
     }
 
@@ -68,7 +68,7 @@ impl Batch {
 
     /// Returns a JSON array, regardless of the number of messages.
     #[must_use]
-    pub fn into_list(mut self) -> ByteString {
+    pub(crate) fn into_list(mut self) -> ByteString {
         self.text.push_str(if self.count == 0 { "[]" } else { "]" });
         ByteString::from(self.text)
     }

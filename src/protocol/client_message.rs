@@ -92,7 +92,7 @@ impl ClientMessage {
 
     /// Builds an `error` in response to this message.
     #[must_use]
-    pub fn refuse(&self, code: Code, message: &'static str) -> Rejection {
+    pub(crate) fn refuse(&self, code: Code, message: &'static str) -> Rejection {
         let rejection = Rejection::new(code, message);
         match self {
             ClientMessage::Ack { ack, reference } => rejection.with_reference(*reference).with_key(&ack.id, ack.window),

@@ -39,7 +39,7 @@ pub enum Code {
 
 /// The properties of a code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Meaning {
+pub(crate) struct Meaning {
     /// The name on the wire.
     pub name: &'static str,
     /// The title of a problem document.
@@ -114,7 +114,7 @@ impl Code {
 
     /// Returns the code's properties.
     #[must_use]
-    pub const fn meaning(self) -> Meaning {
+    pub(crate) const fn meaning(self) -> Meaning {
         match self {
             Code::BadRequest => meaning("bad_request", "The request is not valid", 400),
             Code::UnknownField => meaning("unknown_field", "The request has an unknown field", 400),

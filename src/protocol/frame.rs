@@ -9,7 +9,7 @@ use super::code::Code;
 use super::rejection::Rejection;
 
 /// Maximum number of messages per frame.
-pub const FRAME_MESSAGES_MAX: usize = 256;
+pub(crate) const FRAME_MESSAGES_MAX: usize = 256;
 
 /// The parse result of each message in a frame.
 pub type Messages = Vec<Result<ClientMessage, Rejection>>;
@@ -36,7 +36,7 @@ pub fn parse(text: &str) -> Result<Messages, Rejection> {
 
 /// Whether the type of the frame's first message is valid only after a hello. Other errors are ignored.
 #[must_use]
-pub fn begins_without_hello(text: &str) -> bool {
+pub(crate) fn begins_without_hello(text: &str) -> bool {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     match serde_json::from_str::<Vec<&RawValue>>(text) {
         Ok(list) => list.first().is_some_and(|first| client_message::comes_after_hello(first.get())),

@@ -14,11 +14,11 @@ use crate::ledger::targeting::attributes::is_name;
 use crate::ledger::targeting::device::{CONTEXT_KEYS_MAX, CONTEXT_MAX_BYTES, DeviceContext};
 
 /// Maximum number of acks, of dismissals and of open deliveries in a hello.
-pub const HELLO_KEYS_MAX: usize = 256;
+pub(crate) const HELLO_KEYS_MAX: usize = 256;
 /// Default number of unsettled offers that a connection may hold.
-pub const MAX_IN_FLIGHT_DEFAULT: u16 = 16;
+pub(crate) const MAX_IN_FLIGHT_DEFAULT: u16 = 16;
 /// Largest `max_in_flight` that a hello may request.
-pub const MAX_IN_FLIGHT_MAX: u16 = 256;
+pub(crate) const MAX_IN_FLIGHT_MAX: u16 = 256;
 /// A longer `idle_ms` counts as these 30 days.
 const IDLE_MAX: Millis = Millis(30 * 24 * 3_600_000);
 

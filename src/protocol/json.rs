@@ -4,11 +4,11 @@ use serde::de::{DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use std::fmt;
 
 /// Maximum nesting depth of client data. Common parsers stop at 128, and an offer adds two levels.
-pub const DEPTH_MAX: u16 = 100;
+pub(crate) const DEPTH_MAX: u16 = 100;
 
 /// Whether `text` is one JSON value, nested at most [`DEPTH_MAX`] deep, with representable strings and numbers.
 #[must_use]
-pub fn is_portable(text: &str) -> bool {
+pub(crate) fn is_portable(text: &str) -> bool {
     let mut deserializer = serde_json::Deserializer::from_str(text);
     PortabilityCheck { levels_left: DEPTH_MAX }.deserialize(&mut deserializer).is_ok() && deserializer.end().is_ok()
 }

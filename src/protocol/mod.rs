@@ -7,26 +7,26 @@
 //!
 //! This module does no I/O, and parsing never panics on external input.
 
-pub mod code;
-pub mod json;
+pub(crate) mod code;
+pub(crate) mod json;
 pub(crate) mod integers;
-pub mod rejection;
+pub(crate) mod rejection;
 pub mod client_message;
-pub mod hello;
+pub(crate) mod hello;
 pub mod frame;
 pub mod post;
 pub mod server_message;
 mod object;
 pub mod batch;
 pub mod token;
-pub mod percent;
-pub mod origin;
+pub(crate) mod percent;
+pub(crate) mod origin;
 pub(crate) mod links;
-pub mod kinds;
-pub mod personalize;
-pub mod api;
+pub(crate) mod kinds;
+pub(crate) mod personalize;
+pub(crate) mod api;
 #[cfg(test)]
 #[path = "../../tests/fuzz/checks/protocol.rs"]
 mod fuzz_checks;
 
-pub use crate::ledger::model::duration;
+pub(crate) use crate::ledger::model::duration;

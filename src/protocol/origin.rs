@@ -16,7 +16,7 @@ pub struct Origin {
 
 impl Origin {
     /// The origin of pages opened from files. Some app shells send it, whereas browsers send `null`.
-    pub const FILE: &'static str = "file://";
+    pub(crate) const FILE: &'static str = "file://";
 
     /// Parses an origin strictly, as browsers write it: lower-case scheme and host, and nothing after the port.
     #[must_use]
@@ -41,7 +41,7 @@ impl Origin {
 
     /// Whether this origin matches a `Host` header.
     #[must_use]
-    pub fn is_at(&self, host: &str) -> bool {
+    pub(crate) fn is_at(&self, host: &str) -> bool {
         let Some(default) = default_port(&self.scheme) else { return false };
         host_and_port(host)
             .is_some_and(|(host, port)| host.eq_ignore_ascii_case(&self.host) && port.filter(|port| *port != default) == self.port)
@@ -63,7 +63,7 @@ impl fmt::Display for Origin {
 
 /// Whether a `Host` header names a loopback host.
 #[must_use]
-pub fn is_loopback_host(host: &str) -> bool {
+pub(crate) fn is_loopback_host(host: &str) -> bool {
     host_and_port(host).is_some_and(|(host, _)| is_loopback(&host.to_ascii_lowercase()))
 }
 

@@ -4,7 +4,7 @@ use percent_encoding::percent_decode_str;
 
 /// Decodes `text`. Returns `None` if a `%` is not followed by two hexadecimal digits.
 #[must_use]
-pub fn decoded(text: &str) -> Option<Vec<u8>> {
+pub(crate) fn decoded(text: &str) -> Option<Vec<u8>> {
     // The library passes a malformed escape through, which would give one ID two spellings.
     let is_escape = |rest: &str| rest.as_bytes().get(..2).is_some_and(|digits| digits.iter().all(u8::is_ascii_hexdigit));
     text.split('%').skip(1).all(is_escape).then(|| percent_decode_str(text).collect())

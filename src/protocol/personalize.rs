@@ -10,23 +10,23 @@ use crate::ledger::personalize::{first_error, unlisted};
 use crate::ledger::targeting::attributes;
 
 /// Maximum length of the `personalize` list.
-pub const NAMES_MAX: usize = 16;
+pub(crate) const NAMES_MAX: usize = 16;
 
 /// Whether a placeholder can name this attribute.
 #[must_use]
-pub fn is_name(name: &str) -> bool {
+pub(crate) fn is_name(name: &str) -> bool {
     attributes::is_name(name) && !name.contains(['{', '}', '|']) && name.trim() == name
 }
 
 /// Reports the first placeholder that is not allowed, if any.
 #[must_use]
-pub fn check(payload: &Value, names: &[String]) -> Vec<Fault> {
+pub(crate) fn check(payload: &Value, names: &[String]) -> Vec<Fault> {
     first_error(&payload.to_string(), names).map(|(field, error)| Fault { field, must: error.to_string() }).into_iter().collect()
 }
 
 /// Warns once about each name that a placeholder has and `personalize` does not list, up to [`NAMES_MAX`] names.
 #[must_use]
-pub fn warnings(spec: &CampaignSpec) -> Vec<Fault> {
+pub(crate) fn warnings(spec: &CampaignSpec) -> Vec<Fault> {
     let variants = spec.options.variants.iter().enumerate();
     let variants = variants.filter_map(|(index, variant)| Some((format!("variants[{index}]"), variant.payload.as_ref()?)));
     let (mut faults, mut reported) = (Vec::new(), BTreeSet::new());

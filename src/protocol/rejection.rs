@@ -26,7 +26,7 @@ impl Rejection {
 
     /// Sets the client's `ref`.
     #[must_use]
-    pub fn with_reference(mut self, reference: Option<i64>) -> Rejection {
+    pub(crate) fn with_reference(mut self, reference: Option<i64>) -> Rejection {
         self.reference = reference;
         self
     }

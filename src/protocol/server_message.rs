@@ -74,7 +74,7 @@ impl AckResponse {
 
 impl AckResponse {
     /// Sets the client's `ref` on an error. A confirm gets it from [`AckResponse::message`].
-    pub fn refer_to(&mut self, reference: Option<i64>) {
+    pub(crate) fn refer_to(&mut self, reference: Option<i64>) {
         if let AckResponse::Error(rejection) = self {
             rejection.reference = reference;
         }
@@ -99,7 +99,7 @@ impl From<AckReply> for AckResponse {
 }
 
 /// Calls `send` with the response to a request for campaign `id`.
-pub fn respond_to_request(id: &EngagementId, reply: RequestReply, reference: Option<i64>, send: impl FnOnce(&ServerMessage<'_>)) {
+pub(crate) fn respond_to_request(id: &EngagementId, reply: RequestReply, reference: Option<i64>, send: impl FnOnce(&ServerMessage<'_>)) {
     let result = match reply {
         RequestReply::Offered => "offered",
         RequestReply::Completed => "completed",
@@ -149,7 +149,7 @@ impl ServerMessage<'_> {
 
     /// Returns a generous estimate of the serialized size.
     #[must_use]
-    pub fn room_bytes(&self) -> usize {
+    pub(crate) fn room_bytes(&self) -> usize {
         const OVERHEAD_BYTES: usize = 320;
         let json = |json: Option<&Payload>| json.map_or(0, |json| json.0.len());
         let carried = match self {
@@ -332,7 +332,7 @@ fn write_bye(object: &mut Object<'_>, bye: &Bye) {
 
 /// Returns a state's name in the client protocol and the HTTP API.
 #[must_use]
-pub fn state(state: State) -> &'static str {
+pub(crate) fn state(state: State) -> &'static str {
     match state {
         State::Queued => "queued",
         State::Offered => "offered",

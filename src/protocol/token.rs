@@ -146,9 +146,9 @@ pub enum KeyError {
 }
 
 /// Minimum length of an HS256 secret: the output size of the hash.
-pub const SECRET_MIN_BYTES: usize = 32;
+pub(crate) const SECRET_MIN_BYTES: usize = 32;
 /// The default name of the claim that holds the tags.
-pub const TAGS_CLAIM: &str = "tags";
+pub(crate) const TAGS_CLAIM: &str = "tags";
 /// Maximum number of keys read from a JWKS document.
 const JWKS_KEYS_MAX: usize = 64;
 const RSA_BITS: RangeInclusive<usize> = 2_048..=8_192;
@@ -229,7 +229,7 @@ impl Verifier {
 
     /// Creates a verifier that has no keys yet and rejects every token.
     #[must_use]
-    pub fn of_nobody() -> Verifier {
+    pub(crate) fn of_nobody() -> Verifier {
         Verifier { keys: Keys::Named(HashMap::new()), rules: Rules::default(), issued: None }
     }
 
@@ -259,7 +259,7 @@ impl Verifier {
 
     /// Returns the number of usable keys.
     #[must_use]
-    pub fn key_count(&self) -> usize {
+    pub(crate) fn key_count(&self) -> usize {
         match &self.keys {
             Keys::All(keys) => keys.len(),
             Keys::Named(keys) => keys.len(),
@@ -268,7 +268,7 @@ impl Verifier {
 
     /// Whether the token's `kid` is known. Also `true` without a `kid`, because a refresh would not help.
     #[must_use]
-    pub fn knows_key_of(&self, token: &str) -> bool {
+    pub(crate) fn knows_key_of(&self, token: &str) -> bool {
         let Keys::Named(keys) = &self.keys else { return true };
         let kid = jsonwebtoken::decode_header(token).ok().and_then(|header| header.kid);
         kid.is_none_or(|kid| keys.contains_key(&kid))
@@ -278,7 +278,7 @@ impl Verifier {
     ///
     /// # Errors
     /// [`KeyError::Private`], [`KeyError::Unusable`].
-    pub fn from_public_pem(pem: &str) -> Result<Verifier, KeyError> {
+    pub(crate) fn from_public_pem(pem: &str) -> Result<Verifier, KeyError> {
         if pem.contains("PRIVATE KEY") {
             return Err(KeyError::Private);
         }
@@ -293,7 +293,7 @@ impl Verifier {
     ///
     /// # Errors
     /// [`KeyError::NoKey`].
-    pub fn from_jwks(document: &str) -> Result<Verifier, KeyError> {
+    pub(crate) fn from_jwks(document: &str) -> Result<Verifier, KeyError> {
         let keys: HashMap<String, Key> = signing_keys(document).filter_map(|jwk| key_of_set(&jwk)).take(JWKS_KEYS_MAX).collect();
         if keys.is_empty() {
             return Err(KeyError::NoKey);
@@ -370,7 +370,7 @@ fn signing_keys(document: &str) -> impl Iterator<Item = Jwk> {
 
 /// Returns the `kid`s of the RSA keys that [`Verifier::from_jwks`] skips because they are too long.
 #[must_use]
-pub fn long_keys_of(document: &str) -> Vec<String> {
+pub(crate) fn long_keys_of(document: &str) -> Vec<String> {
     let is_long = |key: &DecodingKey| modulus_bits(key).is_some_and(|bits| bits > *RSA_BITS.end());
     let is_rsa = |jwk: &Jwk| matches!(jwk.algorithm, AlgorithmParameters::RSA(_));
     signing_keys(document)
@@ -421,25 +421,19 @@ fn without_zeros(number: &[u8]) -> &[u8] {
     &number[start..]
 }
 
-/// Signs an HS256 token that expires at `expires_at_s` (seconds since the epoch). Used by the CLI and tests.
-///
-/// # Errors
-/// [`KeyError::ShortSecret`].
-pub fn mint_hs256(secret: &[u8], user: &UserId, device: Option<&DeviceId>, expires_at_s: u64) -> Result<String, KeyError> {
-    if secret.len() < SECRET_MIN_BYTES {
-        return Err(KeyError::ShortSecret);
+/// Signs an HS256 token that expires at `expires_at_s` (seconds since the epoch).
+#[cfg(test)]
+pub(crate) fn mint_hs256(secret: &[u8], user: &UserId, device: Option<&DeviceId>, expires_at_s: u64) -> String {
+    #[derive(serde::Serialize)]
+    struct Claims<'a> {
+        sub: &'a str,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        device: Option<&'a str>,
+        exp: u64,
     }
-    let claims = MintedClaims { sub: user.as_str(), device: device.map(DeviceId::as_str), exp: expires_at_s };
-    let key = EncodingKey::from_secret(secret).expect("the secret is not empty");
-    Ok(jsonwebtoken::encode(&Header::new(Algorithm::HS256), &claims, &key).expect("plain claims can be signed with a secret"))
-}
-
-#[derive(Serialize)]
-struct MintedClaims<'a> {
-    sub: &'a str,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    device: Option<&'a str>,
-    exp: u64,
+    let claims = Claims { sub: user.as_str(), device: device.map(DeviceId::as_str), exp: expires_at_s };
+    let key = jsonwebtoken::EncodingKey::from_secret(secret).expect("the secret is not empty");
+    jsonwebtoken::encode(&jsonwebtoken::Header::new(Algorithm::HS256), &claims, &key).expect("plain claims can be signed with a secret")
 }
 
 fn key_of_set(jwk: &Jwk) -> Option<(String, Key)> {

@@ -44,7 +44,7 @@ pub enum MergeError {
 
 /// An ID that a client has a token for.
 #[derive(Debug)]
-pub struct TokenHolder {
+pub(crate) struct TokenHolder {
     pub user: UserId,
     /// The client's device and the token's issue time.
     pub by: By,
@@ -91,7 +91,7 @@ impl Merges {
     ///
     /// # Errors
     /// See [`Merges::merge`].
-    pub async fn merge_visitor(&self, user: &TokenHolder, visitor: &TokenHolder) -> Result<(), MergeError> {
+    pub(crate) async fn merge_visitor(&self, user: &TokenHolder, visitor: &TokenHolder) -> Result<(), MergeError> {
         if let Some(into) = self.read.merged_into(&visitor.user).await? {
             // Another tab may have begun the merge. This hello's acks need it to be complete.
             let open = self.read.merges(self.read.shard_of(&into)).await?;
@@ -120,7 +120,7 @@ impl Merges {
     ///
     /// # Errors
     /// The first [`CallError`]. The remaining acks are not applied.
-    pub async fn forward_acks(&self, holder: &TokenHolder, acks: Vec<Ack>) -> Result<(), CallError> {
+    pub(crate) async fn forward_acks(&self, holder: &TokenHolder, acks: Vec<Ack>) -> Result<(), CallError> {
         for ack in acks {
             self.users.call(Command::Ack { user: holder.user.clone(), by: holder.by.clone(), ack }).await?;
         }
@@ -131,7 +131,7 @@ impl Merges {
     ///
     /// # Errors
     /// [`ReadError`].
-    pub async fn current_id(&self, user: &UserId) -> Result<UserId, ReadError> {
+    pub(crate) async fn current_id(&self, user: &UserId) -> Result<UserId, ReadError> {
         let mut current = user.clone();
         for _ in 0..CHAIN_LENGTH_MAX {
             let Some(next) = self.read.merged_into(&current).await? else { break };
@@ -316,7 +316,7 @@ impl Merges {
     }
 
     /// Finishes interrupted merges and marks pending duplicates for the users that this node owns. Never returns.
-    pub async fn run_maintenance(self: Arc<Self>) {
+    pub(crate) async fn run_maintenance(self: Arc<Self>) {
         let mut before = Vec::new();
         // Consecutive failures, logged at powers of two.
         let mut failures: u64 = 0;

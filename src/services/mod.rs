@@ -2,8 +2,8 @@
 
 pub(crate) mod audiences;
 pub mod campaigns;
-pub mod merges;
+pub(crate) mod merges;
 pub(crate) mod notes;
-pub mod outcome_feed;
-pub mod tracking;
+pub(crate) mod outcome_feed;
+pub(crate) mod tracking;
 pub mod webhooks;

@@ -212,7 +212,7 @@ impl Events {
     ///
     /// # Errors
     /// [`EventError`].
-    pub async fn track_visitor(&self, user: &UserId, event: &Event, issued_at: u64) -> Result<(), EventError> {
+    pub(crate) async fn track_visitor(&self, user: &UserId, event: &Event, issued_at: u64) -> Result<(), EventError> {
         self.submit(user, event, Track { is_visitor: true, ..new_track(event, issued_at) }).await
     }
 

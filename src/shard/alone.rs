@@ -13,7 +13,7 @@ use crate::interfaces::peers::{Lane, NodeId, PeerError, Peers, Service};
 
 /// A [`Peers`] implementation that fails every send.
 #[derive(Clone, Copy, Debug)]
-pub struct NoPeers;
+pub(crate) struct NoPeers;
 
 #[async_trait]
 impl Peers for NoPeers {

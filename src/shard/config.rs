@@ -113,7 +113,7 @@ impl Tuning {
 
     /// Maximum log size kept for a replica that responds but lags.
     #[must_use]
-    pub fn lag_log_bytes(&self) -> u64 {
+    pub(crate) fn lag_log_bytes(&self) -> u64 {
         2 * self.snapshot_log_bytes.max(self.keep_log_bytes)
     }
 }

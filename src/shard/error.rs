@@ -133,7 +133,7 @@ impl ShardError {
     }
 
     /// Classifies a database error by the action that the operator must take.
-    pub fn of_log(path: &Path, error: &fjall::Error) -> ShardError {
+    pub(crate) fn of_log(path: &Path, error: &fjall::Error) -> ShardError {
         let path = path.to_owned();
         if matches!(error, fjall::Error::Poisoned) {
             return ShardError::LogHalted { path };

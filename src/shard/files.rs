@@ -5,7 +5,7 @@ use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
 /// A temporary file next to the file that it will replace.
-pub struct Unfinished<'p> {
+pub(crate) struct Unfinished<'p> {
     path: &'p Path,
 }
 
@@ -27,14 +27,14 @@ impl<'p> Unfinished<'p> {
 }
 
 /// Atomically replaces `path` with the output of `write`. A failure never leaves a partial file at `path`.
-pub fn replace<T>(path: &Path, write: impl FnOnce(&mut BufWriter<File>) -> io::Result<T>) -> io::Result<T> {
+pub(crate) fn replace<T>(path: &Path, write: impl FnOnce(&mut BufWriter<File>) -> io::Result<T>) -> io::Result<T> {
     let (unfinished, value) = Unfinished::write(path, write)?;
     unfinished.publish()?;
     Ok(value)
 }
 
 /// Durably removes a file, if it exists.
-pub fn remove(path: &Path) -> io::Result<()> {
+pub(crate) fn remove(path: &Path) -> io::Result<()> {
     match std::fs::remove_file(path) {
         Ok(()) => sync_folder(path),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
@@ -43,7 +43,7 @@ pub fn remove(path: &Path) -> io::Result<()> {
 }
 
 /// Removes a folder with its contents, if it exists.
-pub fn remove_folder(path: &Path) -> io::Result<()> {
+pub(crate) fn remove_folder(path: &Path) -> io::Result<()> {
     match std::fs::remove_dir_all(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
         _ => Ok(()),
@@ -51,7 +51,7 @@ pub fn remove_folder(path: &Path) -> io::Result<()> {
 }
 
 /// Removes the temporary file of an interrupted [`replace`].
-pub fn remove_unfinished(path: &Path) -> io::Result<()> {
+pub(crate) fn remove_unfinished(path: &Path) -> io::Result<()> {
     match std::fs::remove_file(temporary_path(path)) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
         _ => Ok(()),
@@ -59,7 +59,7 @@ pub fn remove_unfinished(path: &Path) -> io::Result<()> {
 }
 
 /// Opens a file so that reads come from the disk and not from the page cache, where the platform allows it.
-pub fn open_uncached(path: &Path) -> io::Result<File> {
+pub(crate) fn open_uncached(path: &Path) -> io::Result<File> {
     let file = File::open(path)?;
     #[cfg(target_os = "linux")]
     rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed)?;
@@ -73,12 +73,12 @@ fn temporary_path(path: &Path) -> PathBuf {
 }
 
 /// Syncs the parent folder of `path`, so that creating, renaming or removing `path` survives a power loss.
-pub fn sync_folder(path: &Path) -> io::Result<()> {
+pub(crate) fn sync_folder(path: &Path) -> io::Result<()> {
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or_else(|| Path::new("."));
     File::open(folder)?.sync_all()
 }
 
 /// Runs blocking I/O on the blocking thread pool.
-pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {
+pub(crate) async fn blocking<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {
     crate::util::blocking::run(work).await.map_err(io::Error::other)?
 }

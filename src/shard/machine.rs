@@ -107,21 +107,21 @@ impl MachineShared {
     }
 
     /// The index of the last applied membership entry.
-    pub fn members_index(&self) -> Option<u64> {
+    pub(crate) fn members_index(&self) -> Option<u64> {
         self.marks().membership.log_id().map(|id| id.index)
     }
 
     /// Estimates how long a restart would take to replay the log.
-    pub fn replay_time(&self) -> Duration {
+    pub(crate) fn replay_time(&self) -> Duration {
         self.marks().replay_time
     }
 
-    pub fn watch_applied(&self) -> watch::Receiver<Applied> {
+    pub(crate) fn watch_applied(&self) -> watch::Receiver<Applied> {
         self.applied.subscribe()
     }
 
     /// Whether an apply has panicked.
-    pub fn is_broken(&self) -> bool {
+    pub(crate) fn is_broken(&self) -> bool {
         self.content.is_broken()
     }
 
@@ -150,7 +150,7 @@ impl MachineShared {
 
     /// Returns a view for a snapshot. It matches the metadata exactly when openraft calls this, because openraft does
     /// not apply concurrently. For other callers, the view may be one entry ahead.
-    pub fn freeze(&self) -> (SnapshotMeta, Box<dyn Frozen>) {
+    pub(crate) fn freeze(&self) -> (SnapshotMeta, Box<dyn Frozen>) {
         let marks = self.marks();
         let meta = SnapshotMeta { last_log_id: marks.last_applied, last_membership: marks.membership.clone() };
         (meta, self.content.freeze())
@@ -158,7 +158,7 @@ impl MachineShared {
 
     /// Returns the last applied index and a view at exactly that entry, or `None` during an apply. Cheap, and safe to
     /// call concurrently with openraft.
-    pub fn freeze_at_entry(&self) -> Option<(u64, Box<dyn Frozen>)> {
+    pub(crate) fn freeze_at_entry(&self) -> Option<(u64, Box<dyn Frozen>)> {
         let marks = self.marks();
         // No apply can start while `marks` is locked.
         (!marks.is_applying && !self.is_broken()).then(|| (marks.applied().index, self.content.freeze()))

@@ -41,19 +41,19 @@
 //! - No write is acknowledged before it is synced.
 //! - Data read from disk is verified. Damage is reported and never repaired by guessing.
 
-pub mod log;
-pub mod snapshot;
-pub mod replication;
-pub mod group;
-pub mod state;
+pub(crate) mod log;
+pub(crate) mod snapshot;
+pub(crate) mod replication;
+pub(crate) mod group;
+pub(crate) mod state;
 mod responses;
 mod erasure;
 mod machine;
 pub(crate) mod files;
-pub mod backup;
-pub mod data_dir;
-pub mod config;
-pub mod error;
+pub(crate) mod backup;
+pub(crate) mod data_dir;
+pub(crate) mod config;
+pub(crate) mod error;
 pub mod hash;
 pub mod shards;
 pub mod alone;
@@ -69,14 +69,12 @@ mod fuzz_checks;
 pub use config::ShardsConfig;
 pub use data_dir::home::Home;
 pub use data_dir::identity::Identity;
-pub use error::ShardError;
-pub use group::changes::ChangeError;
-pub use group::meta_group::MetaGroup;
-pub use group::shard_group::Owned;
+pub(crate) use error::ShardError;
+pub(crate) use group::changes::ChangeError;
 pub use log::ram_disk::RamDisk;
 pub(crate) use replication::backlog::BacklogSize;
-pub use replication::members::{Follower, Members};
+pub use replication::members::Members;
 pub(crate) use replication::wire::{GroupRejection, encode_rejection};
 pub use shards::wipe::Leave;
 pub use shards::{ShardPorts, Shards};
-pub use state::replicated::{Replicated, SavedStateError};
+pub(crate) use state::replicated::{Replicated, SavedStateError};

@@ -19,7 +19,7 @@ use crate::util::rng::{SharedRng, rng};
 static TICK_INTERVAL_US: AtomicU64 = AtomicU64::new(u64::MAX);
 
 /// Sets the alignment interval. The shortest interval ever set wins, so that no timer is too late.
-pub fn align_ticks(interval: Duration) {
+pub(crate) fn align_ticks(interval: Duration) {
     let interval_us = u64::try_from(interval.as_micros()).unwrap_or(u64::MAX).max(1);
     TICK_INTERVAL_US.fetch_min(interval_us, Ordering::Relaxed);
 }

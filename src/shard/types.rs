@@ -32,21 +32,21 @@ pub type Vote = openraft::alias::VoteOf<TypeConfig>;
 pub type Entry = openraft::alias::EntryOf<TypeConfig>;
 pub type Membership = openraft::alias::StoredMembershipOf<TypeConfig>;
 pub type SnapshotMeta = openraft::alias::SnapshotMetaOf<TypeConfig>;
-pub type CommittedLeader = openraft::alias::CommittedLeaderIdOf<TypeConfig>;
-pub type WriteResult = openraft::raft::ClientWriteResult<TypeConfig>;
-pub type WriteReceiver = openraft::alias::OneshotReceiverOf<TypeConfig, WriteResult>;
+pub(crate) type CommittedLeader = openraft::alias::CommittedLeaderIdOf<TypeConfig>;
+pub(crate) type WriteResult = openraft::raft::ClientWriteResult<TypeConfig>;
+pub(crate) type WriteReceiver = openraft::alias::OneshotReceiverOf<TypeConfig, WriteResult>;
 pub type Metrics = openraft::RaftMetrics<TypeConfig>;
 
 /// Group ID of the metadata group. No shard has this ID.
-pub const META_GROUP: ShardId = ShardId(u16::MAX);
+pub(crate) const META_GROUP: ShardId = ShardId(u16::MAX);
 
 /// Names a group in an error message.
-pub fn named(group: ShardId) -> String {
+pub(crate) fn named(group: ShardId) -> String {
     if group == META_GROUP { "the metadata group".to_owned() } else { format!("shard {group}") }
 }
 
 /// Names a group in log fields, metric labels and folder names.
-pub fn group_name(group: ShardId) -> String {
+pub(crate) fn group_name(group: ShardId) -> String {
     if group == META_GROUP { "meta".to_owned() } else { group.to_string() }
 }
 
@@ -81,7 +81,7 @@ impl Data {
     }
 
     /// Returns the time and the complete commands of a shard's entry.
-    pub fn into_commands(self) -> io::Result<(LedgerTime, Vec<Command>)> {
+    pub(crate) fn into_commands(self) -> io::Result<(LedgerTime, Vec<Command>)> {
         match self {
             Data::Commands(batch) => Ok((batch.at, Arc::unwrap_or_clone(batch.commands))),
             Data::SharedPayloads(batch, repeats) => {
@@ -103,7 +103,7 @@ impl Data {
 
     /// Approximate memory used in addition to [`Data::bytes`]. Each command is as large as the largest variant and owns
     /// its strings.
-    pub fn held_bytes(&self) -> u64 {
+    pub(crate) fn held_bytes(&self) -> u64 {
         let held = |command: &Command| {
             let heap_bytes = match command {
                 Command::SetAttributes { patch, .. } | Command::Identify { identify: Identify { patch, .. }, .. } => patch.overhead_bytes(),
@@ -162,7 +162,7 @@ impl fmt::Display for Batch {
 }
 
 /// Approximate encoded size of a command. Cheap to compute and identical on every node.
-pub fn command_bytes(command: &Command) -> u64 {
+pub(crate) fn command_bytes(command: &Command) -> u64 {
     let user = command.user().map_or(0, |user| user.as_str().len());
     let rest = match command {
         Command::Publish { engagement, .. } => {

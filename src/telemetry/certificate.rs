@@ -33,7 +33,7 @@ fn is_root(certificate: &[u8]) -> bool {
 }
 
 /// Records the earliest expiry time in `chain`. `kind` identifies the listener that presents it.
-pub fn record_certificate<C: AsRef<[u8]>>(kind: &'static str, chain: &[C]) {
+pub(crate) fn record_certificate<C: AsRef<[u8]>>(kind: &'static str, chain: &[C]) {
     let ends = chain.iter().filter_map(|certificate| Validity::of(certificate.as_ref())).map(|validity| validity.ends_at).min();
     if let Some(ends) = ends {
         // An `f64` represents any realistic Unix timestamp exactly.

@@ -8,7 +8,7 @@ use tracing_subscriber::filter::LevelFilter;
 use super::Stderr;
 
 /// Environment variable that overrides the configured log level.
-pub const LOG_VARIABLE: &str = "ENGAGE_LOG";
+pub(crate) const LOG_VARIABLE: &str = "ENGAGE_LOG";
 
 /// Log output format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,7 +23,7 @@ pub enum LogFormat {
 /// An invalid log filter.
 #[derive(Debug, thiserror::Error)]
 #[error("{variable} = {filter:?} is not a level: {reason}; hint: error, warn, info, debug or trace", variable = LOG_VARIABLE)]
-pub struct LogError {
+pub(crate) struct LogError {
     filter: String,
     reason: String,
 }
@@ -32,7 +32,7 @@ pub struct LogError {
 ///
 /// # Errors
 /// Returns [`LogError`] if `ENGAGE_LOG` is invalid, or if it is unset and `level` is invalid.
-pub fn install_logs(level: &str, format: LogFormat) -> Result<(), LogError> {
+pub(crate) fn install_logs(level: &str, format: LogFormat) -> Result<(), LogError> {
     let set = std::env::var(LOG_VARIABLE).ok().filter(|filter| !filter.is_empty());
     let filter = filter_of(set.as_deref().unwrap_or(level))?;
     Stderr::start_queue();
@@ -51,7 +51,7 @@ pub fn install_logs(level: &str, format: LogFormat) -> Result<(), LogError> {
 ///
 /// # Errors
 /// Returns the reason why the filter is invalid.
-pub fn check_filter(filter: &str) -> Result<(), String> {
+pub(crate) fn check_filter(filter: &str) -> Result<(), String> {
     filter_of(filter).map(drop).map_err(|error| error.reason)
 }
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 /// Returns the memory available to this process in bytes, or `None` if no source reports it.
 #[must_use]
-pub fn available_memory() -> Option<u64> {
+pub(crate) fn available_memory() -> Option<u64> {
     available_under(Path::new("/"))
 }
 

@@ -10,7 +10,7 @@ use super::names;
 use super::readings::label_of;
 
 /// Bucket upper bounds of the `_seconds` histograms, from 50 µs to 10 s.
-pub const SECONDS_BUCKETS: [f64; 17] =
+pub(crate) const SECONDS_BUCKETS: [f64; 17] =
     [0.000_05, 0.000_1, 0.000_25, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0];
 const COMMANDS_BUCKETS: [f64; 10] = [1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0, 128.0, 256.0, 512.0];
 
@@ -48,7 +48,7 @@ static HANDLE: OnceLock<PrometheusHandle> = OnceLock::new();
 ///
 /// # Errors
 /// Returns [`MetricsError`] if a different recorder is already installed.
-pub fn install_metrics() -> Result<(), MetricsError> {
+pub(crate) fn install_metrics() -> Result<(), MetricsError> {
     static INSTALLING: Mutex<()> = Mutex::new(());
     let _one_at_a_time = INSTALLING.lock().unwrap_or_else(PoisonError::into_inner);
     if HANDLE.get().is_some() {
@@ -82,7 +82,7 @@ fn describe_all() {
 
 /// Renders all metrics in Prometheus text format, omitting removed nodes. Empty before [`install_metrics`].
 #[must_use]
-pub fn render() -> String {
+pub(crate) fn render() -> String {
     let text = HANDLE.get().map(PrometheusHandle::render).unwrap_or_default();
     let removed = removed_nodes();
     if removed.is_empty() { text } else { without(&text, &removed) }
@@ -96,12 +96,12 @@ fn removed_nodes() -> MutexGuard<'static, BTreeSet<String>> {
 }
 
 /// Hides the series whose `node` label is `name`.
-pub fn hide_node(name: &str) {
+pub(crate) fn hide_node(name: &str) {
     removed_nodes().insert(name.to_owned());
 }
 
 /// Reverses [`hide_node`] when a new node reuses the name.
-pub fn show_node(name: &str) {
+pub(crate) fn show_node(name: &str) {
     removed_nodes().remove(name);
 }
 
@@ -111,7 +111,7 @@ fn without(text: &str, nodes: &BTreeSet<String>) -> String {
 }
 
 /// Aggregates buffered histogram samples. Call this every few seconds, because the buffers grow between calls.
-pub fn upkeep() {
+pub(crate) fn upkeep() {
     if let Some(handle) = HANDLE.get() {
         handle.run_upkeep();
     }

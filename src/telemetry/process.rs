@@ -5,7 +5,7 @@ use std::path::Path;
 
 /// Size and free space of a volume.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct DiskSpace {
+pub(crate) struct DiskSpace {
     /// Space available to unprivileged processes.
     pub free_bytes: u64,
     pub size_bytes: u64,
@@ -13,7 +13,7 @@ pub struct DiskSpace {
 
 /// Returns the size and free space of the volume that contains `path`.
 #[must_use]
-pub fn disk_space(path: &Path) -> Option<DiskSpace> {
+pub(crate) fn disk_space(path: &Path) -> Option<DiskSpace> {
     let space = rustix::fs::statvfs(path).ok()?;
     let bytes = |blocks: u64| blocks.saturating_mul(space.f_frsize);
     Some(DiskSpace { free_bytes: bytes(space.f_bavail), size_bytes: bytes(space.f_blocks) })
@@ -29,6 +29,6 @@ pub fn resident_bytes() -> Option<u64> {
 
 /// Returns the number of open file descriptors.
 #[must_use]
-pub fn open_files() -> Option<u64> {
+pub(crate) fn open_files() -> Option<u64> {
     fs::read_dir("/proc/self/fd").ok().map(|entries| entries.count() as u64)
 }

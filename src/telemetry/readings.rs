@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 /// A snapshot of all recorded metrics.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Readings(Vec<SeriesLine>);
+pub(crate) struct Readings(Vec<SeriesLine>);
 
 /// One sample in the Prometheus text.
 #[derive(Clone, Debug, PartialEq)]

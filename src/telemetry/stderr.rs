@@ -21,7 +21,7 @@ static QUEUE: OnceLock<Option<Arc<LineQueue>>> = OnceLock::new();
 /// Standard error. Once logging is installed, a write never waits for a pipe, socket or terminal. Write whole lines,
 /// because each write is queued or dropped as a unit.
 #[derive(Debug)]
-pub struct Stderr;
+pub(crate) struct Stderr;
 
 impl Stderr {
     /// Starts queueing, unless standard error is a file. A file has no reader to wait for, and direct writes keep the

@@ -47,26 +47,26 @@
 //! `tests/planted.rs` shows that each rule detects violations, and `tests/unusual.rs` guards against false positives.
 //! The other files in `tests/` have both kinds for G11 to G15, S1, triggers and requests.
 
-pub mod rules;
+pub(crate) mod rules;
 #[cfg(test)]
 mod tests;
 pub mod key;
 pub mod fault;
 pub mod record;
 pub mod recorder;
-pub mod error;
+pub(crate) mod error;
 pub mod file;
-pub mod violation;
-pub mod order;
-pub mod disturbance;
-pub mod connection;
-pub mod facts;
+pub(crate) mod violation;
+pub(crate) mod order;
+pub(crate) mod disturbance;
+pub(crate) mod connection;
+pub(crate) mod facts;
 
 use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-pub use error::HistoryError;
+pub(crate) use error::HistoryError;
 pub use file::read_files;
 pub use violation::{Violation, about};
 

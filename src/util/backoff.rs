@@ -8,7 +8,7 @@ use crate::util::rng::rng;
 
 /// Returns `first`, doubled for each earlier failure, but at most `longest`.
 #[must_use]
-pub fn exponential(first: Duration, longest: Duration, failed_count: u32) -> Duration {
+pub(crate) fn exponential(first: Duration, longest: Duration, failed_count: u32) -> Duration {
     first.saturating_mul(2_u32.saturating_pow(failed_count)).min(longest)
 }
 
@@ -28,7 +28,7 @@ impl Backoff {
     }
 
     /// Records a failure and returns the upper limit of the next delay.
-    pub fn next_bound(&mut self) -> Duration {
+    pub(crate) fn next_bound(&mut self) -> Duration {
         let limit = exponential(self.first, self.longest, self.failed_count);
         self.failed_count = self.failed_count.saturating_add(1);
         limit
@@ -47,13 +47,13 @@ impl Backoff {
 
     /// Returns the number of failures since the last reset.
     #[must_use]
-    pub const fn failed_count(&self) -> u32 {
+    pub(crate) const fn failed_count(&self) -> u32 {
         self.failed_count
     }
 
     /// Returns whether to log this failure. True when the failure count is zero or a power of two.
     #[must_use]
-    pub const fn is_notable(&self) -> bool {
+    pub(crate) const fn is_notable(&self) -> bool {
         self.failed_count.is_power_of_two() || self.failed_count == 0
     }
 }

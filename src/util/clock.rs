@@ -16,7 +16,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use jiff::civil::{self, DateTime};
 
-pub use agreement::{Band, Reading};
+pub(crate) use agreement::{Band, Reading};
 
 use crate::ledger::model::time::{LedgerTime, Millis};
 
@@ -74,7 +74,7 @@ pub fn simulate(clocks: Option<Clocks>) {
 
 /// Returns whether this thread runs a simulated node.
 #[must_use]
-pub fn is_simulated() -> bool {
+pub(crate) fn is_simulated() -> bool {
     SIMULATED.get().is_some()
 }
 
@@ -104,14 +104,14 @@ pub fn monotonic() -> Instant {
 
 /// Returns the monotonic milliseconds since the first call in this process.
 #[must_use]
-pub fn monotonic_ms() -> u64 {
+pub(crate) fn monotonic_ms() -> u64 {
     ms_since(start())
 }
 
 /// Returns the next instant at which [`monotonic_ms`] is a multiple of `period_ms`, which must not be 0. All callers
 /// within a period get the same instant.
 #[must_use]
-pub fn next_multiple(period_ms: u64) -> Instant {
+pub(crate) fn next_multiple(period_ms: u64) -> Instant {
     start() + Duration::from_millis((monotonic_ms() + 1).next_multiple_of(period_ms))
 }
 
@@ -126,13 +126,13 @@ fn ms_since(start: Instant) -> u64 {
 
 /// Returns the offset of the local wall clock from monotonic time.
 #[must_use]
-pub fn reading() -> Reading {
+pub(crate) fn reading() -> Reading {
     reading_of(wall_ms(), monotonic_ms())
 }
 
 /// Returns the offset of a clock that showed `wall_ms` at the local monotonic time `at_monotonic_ms`.
 #[must_use]
-pub fn reading_of(wall_ms: u64, at_monotonic_ms: u64) -> Reading {
+pub(crate) fn reading_of(wall_ms: u64, at_monotonic_ms: u64) -> Reading {
     wall_ms.cast_signed().saturating_sub(at_monotonic_ms.cast_signed())
 }
 
@@ -155,7 +155,7 @@ pub fn utc(unix_ms: u64) -> DateTime {
 
 /// Converts a past instant to cluster time, with sub-millisecond precision so that events can be ordered.
 #[must_use]
-pub fn cluster_time(at: Instant) -> SystemTime {
+pub(crate) fn cluster_time(at: Instant) -> SystemTime {
     let band = *agreement().band.lock().unwrap_or_else(PoisonError::into_inner);
     let reading = reading();
     let now = if is_simulated() { Duration::from_millis(wall_ms()) } else { wall() };
@@ -166,17 +166,17 @@ pub fn cluster_time(at: Instant) -> SystemTime {
 }
 
 /// Updates the band derived from the peers' clocks.
-pub fn agree_on(band: Band) {
+pub(crate) fn agree_on(band: Band) {
     *agreement().band.lock().unwrap_or_else(PoisonError::into_inner) = band;
 }
 
 /// Guard that marks the first clock query to a peer as in flight until it is dropped.
 #[derive(Debug)]
-pub struct QueryGuard(&'static Agreement);
+pub(crate) struct QueryGuard(&'static Agreement);
 
 /// Creates an [`QueryGuard`] guard.
 #[must_use]
-pub fn begin_query() -> QueryGuard {
+pub(crate) fn begin_query() -> QueryGuard {
     let agreement = agreement();
     agreement.queries_in_flight.fetch_add(1, Ordering::AcqRel);
     QueryGuard(agreement)
@@ -190,7 +190,7 @@ impl Drop for QueryGuard {
 
 /// Returns whether every reachable peer's clock has been queried. Until then, a wrong local clock goes undetected.
 #[must_use]
-pub fn is_agreed() -> bool {
+pub(crate) fn is_agreed() -> bool {
     agreement().queries_in_flight.load(Ordering::Acquire) == 0
 }
 
@@ -200,7 +200,7 @@ const JUMP_MS: u64 = 500;
 /// While ledger time is ahead of cluster time, it loses one part in this many of the elapsed time.
 const CATCH_UP_RATIO: u32 = 10;
 /// Ledger time that is ahead of cluster time by this much is reported.
-pub const AHEAD_REPORTED_MS: u64 = 1_000;
+pub(crate) const AHEAD_REPORTED_MS: u64 = 1_000;
 
 /// Returns how far ledger time advances within `real` time while it is ahead.
 fn slowed(real: Duration) -> Duration {
@@ -210,14 +210,14 @@ fn slowed(real: Duration) -> Duration {
 /// Returns how far a ledger's time is ahead of cluster time, given its last timestamp and the monotonic time `known_ms`
 /// at which this node learned it.
 #[must_use]
-pub fn ledger_ahead_ms((last, known_ms): (LedgerTime, u64)) -> u64 {
+pub(crate) fn ledger_ahead_ms((last, known_ms): (LedgerTime, u64)) -> u64 {
     let passed = Duration::from_millis(monotonic_ms().saturating_sub(known_ms));
     last.plus(slowed(passed).into()).0.saturating_sub(cluster_ms())
 }
 
 /// Describes ledger time that is ahead by `ahead_ms`, if that is enough to report.
 #[must_use]
-pub fn ledger_ahead_warning(ahead_ms: u64) -> Option<String> {
+pub(crate) fn ledger_ahead_warning(ahead_ms: u64) -> Option<String> {
     let (ahead_s, catch_up_s) = (ahead_ms / 1_000, ahead_ms / 1_000 * u64::from(CATCH_UP_RATIO));
     (ahead_ms >= AHEAD_REPORTED_MS).then(|| {
         format!(
@@ -232,7 +232,7 @@ pub fn ledger_ahead_warning(ahead_ms: u64) -> Option<String> {
 /// monotonic clock's rate until it has caught up. Ledger time therefore never stops or runs backwards, and no lease or
 /// other duration is cut short.
 #[derive(Debug)]
-pub struct Stamper {
+pub(crate) struct Stamper {
     last: LedgerTime,
     last_at: Instant,
     /// Cluster time and monotonic time at the last stamp.

@@ -19,7 +19,7 @@ impl InProgress {
     }
 
     #[must_use]
-    pub fn is_busy(&self) -> bool {
+    pub(crate) fn is_busy(&self) -> bool {
         self.0.load(Ordering::Acquire) > 0
     }
 }

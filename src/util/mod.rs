@@ -1,11 +1,11 @@
 //! Small helpers for time, randomness, retries, blocking work, exports and embedded files.
 
 pub mod backoff;
-pub mod blocking;
+pub(crate) mod blocking;
 pub(crate) mod bundles;
 pub mod clock;
 pub(crate) mod export;
-pub mod in_flight;
+pub(crate) mod in_flight;
 pub(crate) mod outbound;
 pub(crate) mod overload;
 pub mod rng;

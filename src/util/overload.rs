@@ -111,7 +111,7 @@ impl Overload {
     }
 
     /// Measures how long a task waits for the calling HTTP thread. When these threads cannot keep up, the shards still do.
-    pub fn measure_thread(self: &Arc<Self>) {
+    pub(crate) fn measure_thread(self: &Arc<Self>) {
         let (overload, spawned_at) = (Arc::clone(self), clock::monotonic());
         actix_rt::spawn(async move { overload.state().interval.thread_wait.add(clock::monotonic().saturating_duration_since(spawned_at)) });
     }
@@ -125,12 +125,12 @@ impl Overload {
     }
 
     /// Returns whether a new visitor may get a token.
-    pub fn admits_visitor_token(&self) -> bool {
+    pub(crate) fn admits_visitor_token(&self) -> bool {
         self.state().limit.as_mut().is_none_or(|limit| limit.admits(|limit| &mut limit.tokens))
     }
 
     /// Returns whether a visitor may connect.
-    pub fn admits_visitor_hello(&self) -> bool {
+    pub(crate) fn admits_visitor_hello(&self) -> bool {
         let mut state = self.state();
         let is_admitted = state.limit.as_mut().is_none_or(|limit| limit.admits(|limit| &mut limit.hellos));
         state.interval.hello_count += u32::from(is_admitted);

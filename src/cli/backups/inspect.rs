@@ -58,7 +58,7 @@ impl Backup {
         let summary = file
             .read(|input| {
                 let mut display = ProgressDisplay::new();
-                backup::check_input(input, None, |done| display.set_message(format!("{} read", output::count(done.into(), "shard"))))
+                backup::check(input, None, |done| display.set_message(format!("{} read", output::count(done.into(), "shard"))))
             })
             .await?;
         let header = &summary.header;

@@ -111,7 +111,7 @@ async fn newest_good(directory: &Location, backups: Vec<StoredBackup>, shard_cou
 async fn check(file: &Location, shard_count: u16) -> Result<Summary, BackupError> {
     file.read(move |input| {
         let mut display = ProgressDisplay::new();
-        backup::check_input(input, Some(shard_count), |done| display.count(done.into(), shard_count.into(), "shards read"))
+        backup::check(input, Some(shard_count), |done| display.count(done.into(), shard_count.into(), "shards read"))
     })
     .await
 }

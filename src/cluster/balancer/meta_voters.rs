@@ -29,7 +29,7 @@ pub(super) fn without_replaced(nodes: &Nodes, placement: &Placement, current: &[
 /// Chooses 1, 3 or 5 voters, spread over the zones. Current voters are preferred. The count is the largest that the
 /// nodes allow, unless only a smaller one survives the loss of a zone.
 #[must_use]
-pub fn meta_voters(nodes: &Nodes, current: &[NodeId]) -> Vec<NodeId> {
+pub(crate) fn meta_voters(nodes: &Nodes, current: &[NodeId]) -> Vec<NodeId> {
     let ranked = rank(nodes, current);
     let choices = || COUNTS.into_iter().filter_map(|count| ranked.get(..count));
     let Some(chosen) = choices().find(|voters| nodes.zones.survive_any_loss(voters)).or_else(|| choices().next()) else {

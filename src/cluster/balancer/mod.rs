@@ -3,10 +3,10 @@
 //! Start at [`Balancer`]. [`placement`] computes the target, [`step`] picks the next change for one group, and [`ops`]
 //! has the group's leader perform it. `absences` decides when the replicas of an unreachable node are replaced.
 
-pub mod ops;
-pub mod step;
-pub mod placement;
-pub mod zones;
+pub(crate) mod ops;
+pub(crate) mod step;
+pub(crate) mod placement;
+pub(crate) mod zones;
 pub(super) mod leaders;
 mod absences;
 mod meta_voters;
@@ -51,7 +51,7 @@ const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Runs on every node but acts only on the leader of the metadata group. It persists nothing: the next leader resumes
 /// from the state that it observes.
-pub struct Balancer {
+pub(crate) struct Balancer {
     context: Arc<PassContext>,
     working: JoinSet<PassResult>,
     /// The groups with a pass in flight, and the limits of that pass.

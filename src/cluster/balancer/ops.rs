@@ -76,7 +76,7 @@ pub enum Step {
 impl Step {
     /// Whether this step changes the leader.
     #[must_use]
-    pub fn moves_leader(&self) -> bool {
+    pub(crate) fn moves_leader(&self) -> bool {
         matches!(self, Step::Transfer { .. })
     }
 }
@@ -96,7 +96,7 @@ pub enum OpError {
 
 /// Operations on the groups that this node leads.
 #[async_trait]
-pub trait ShardOps: Send + Sync {
+pub(crate) trait ShardOps: Send + Sync {
     /// Returns the membership of a group.
     async fn members(&self, group: Group) -> Result<GroupMembers, OpError>;
     /// Performs a step.
@@ -113,7 +113,7 @@ pub(crate) struct LeaderRequest {
 
 /// A client for group leaders, local or remote.
 #[derive(Clone)]
-pub struct Leaders {
+pub(crate) struct Leaders {
     pub me: NodeId,
     pub ops: Arc<dyn ShardOps>,
     pub peers: Arc<dyn Peers>,
@@ -154,7 +154,7 @@ impl Leaders {
 }
 
 /// Serves [`Service::Shard`].
-pub struct ServeSteps {
+pub(crate) struct ServeSteps {
     ops: Arc<dyn ShardOps>,
     runtime: Handle,
     permits: Arc<Semaphore>,

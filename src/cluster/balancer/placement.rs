@@ -11,7 +11,7 @@ use std::cmp::{Ordering, Reverse};
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::leaders;
-pub use super::meta_voters::meta_voters;
+pub(crate) use super::meta_voters::meta_voters;
 use super::zones::Zones;
 use crate::cluster::meta::{MemberStatus, MetaState, ShardPlacement};
 use crate::interfaces::peers::NodeId;
@@ -42,7 +42,7 @@ pub struct Size {
 }
 
 /// The target replicas of each shard.
-pub type Placement = BTreeMap<ShardId, ShardPlacement>;
+pub(crate) type Placement = BTreeMap<ShardId, ShardPlacement>;
 
 impl Nodes {
     /// Collects the ready and draining members, except edge nodes. All count as reachable.
@@ -68,7 +68,7 @@ impl Nodes {
 
 /// Computes the placement of all shards. Returns `current` unchanged if no node is ready.
 #[must_use]
-pub fn place(nodes: &Nodes, size: Size, current: &Placement) -> Placement {
+pub(crate) fn place(nodes: &Nodes, size: Size, current: &Placement) -> Placement {
     if nodes.ready.is_empty() {
         return current.clone();
     }

@@ -15,7 +15,7 @@ const CAUGHT_UP_LAG: u64 = 128;
 
 /// The desired membership of a group.
 #[derive(Clone, Debug, Default)]
-pub struct GroupTarget {
+pub(crate) struct GroupTarget {
     pub voters: Vec<NodeId>,
     pub learners: BTreeSet<NodeId>,
     /// The preferred leader. If `None`, any eligible node may lead.
@@ -24,7 +24,7 @@ pub struct GroupTarget {
 
 /// The current state of the nodes.
 #[derive(Clone, Debug, Default)]
-pub struct LiveNodes {
+pub(crate) struct LiveNodes {
     pub reachable: BTreeSet<NodeId>,
     pub may_lead: BTreeSet<NodeId>,
     /// The members that are not being removed.
@@ -46,7 +46,7 @@ impl LiveNodes {
 
 /// The next action for a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum NextAction {
+pub(crate) enum NextAction {
     /// The group matches its target as closely as the reachable nodes and the limit on copies allow.
     Done,
     /// A learner is catching up.
@@ -56,7 +56,7 @@ pub enum NextAction {
 
 /// Returns the next action for a group.
 #[must_use]
-pub fn next_step(desired: &GroupTarget, leader: NodeId, members: &GroupMembers, live: &LiveNodes) -> NextAction {
+pub(crate) fn next_step(desired: &GroupTarget, leader: NodeId, members: &GroupMembers, live: &LiveNodes) -> NextAction {
     let view = View { desired, leader, members, live };
     if let Some(node) = view.to_add() {
         return NextAction::Do(Step::AddLearner { node, name: live.names.get(&node).cloned().unwrap_or_default() });
@@ -75,7 +75,7 @@ pub fn next_step(desired: &GroupTarget, leader: NodeId, members: &GroupMembers, 
 
 /// Whether a group is copying its data to a future voter.
 #[must_use]
-pub fn is_copying(desired: &GroupTarget, members: &GroupMembers, live: &LiveNodes) -> bool {
+pub(crate) fn is_copying(desired: &GroupTarget, members: &GroupMembers, live: &LiveNodes) -> bool {
     members.learners.iter().any(|node| desired.voters.contains(node) && live.reachable.contains(node))
 }
 

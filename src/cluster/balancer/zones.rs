@@ -35,13 +35,13 @@ impl Zones {
 
     /// Whether two nodes fail together.
     #[must_use]
-    pub fn are_together(&self, one: NodeId, other: NodeId) -> bool {
+    pub(crate) fn are_together(&self, one: NodeId, other: NodeId) -> bool {
         one == other || self.0.get(&one).is_some_and(|zone| self.0.get(&other) == Some(zone))
     }
 
     /// Counts the `voters` in the zone of `node`.
     #[must_use]
-    pub fn count_with(&self, node: NodeId, voters: &[NodeId]) -> usize {
+    pub(crate) fn count_with(&self, node: NodeId, voters: &[NodeId]) -> usize {
         voters.iter().filter(|voter| self.are_together(node, **voter)).count()
     }
 
@@ -53,7 +53,7 @@ impl Zones {
 
     /// Whether `voters` keep their quorum after the loss of any one zone.
     #[must_use]
-    pub fn survive_any_loss(&self, voters: &[NodeId]) -> bool {
+    pub(crate) fn survive_any_loss(&self, voters: &[NodeId]) -> bool {
         voters.iter().all(|voter| 2 * self.count_with(*voter, voters) < voters.len())
     }
 }

@@ -29,7 +29,7 @@ const LONGEST_INTERVAL_MS: u64 = 1_000;
 
 /// The message that a node sends to each peer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Heartbeat {
+pub(crate) struct Heartbeat {
     /// The sender's monotonic time.
     pub sent_at_ms: u64,
     /// The latest timestamp from the receiver, read before the sender checked which shards it owns.
@@ -40,7 +40,7 @@ pub struct Heartbeat {
 
 /// A timestamp returned to the node that sent it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Echo {
+pub(crate) struct Echo {
     /// The run whose clock produced the timestamp.
     pub run: EdgeId,
     pub sent_at_ms: u64,
@@ -79,7 +79,7 @@ pub struct Owned {
 }
 
 /// Supplies the local data for heartbeats.
-pub trait LocalReport: Send + Sync {
+pub(crate) trait LocalReport: Send + Sync {
     /// Returns the shards that this node currently owns.
     fn owned(&self) -> BTreeMap<ShardId, Owned>;
     /// Changes when this node gains or loses a shard.
@@ -95,7 +95,7 @@ pub fn interval(lease_ms: u64) -> Duration {
 }
 
 /// Sends and receives heartbeats.
-pub struct Heartbeats {
+pub(crate) struct Heartbeats {
     directory: Arc<Directory>,
     local: Arc<dyn LocalReport>,
     peers: Arc<dyn Peers>,

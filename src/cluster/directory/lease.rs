@@ -10,7 +10,7 @@ use crate::ledger::model::ids::ShardId;
 
 /// A node's ownership of a shard during one term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct OwnerTerm {
+pub(crate) struct OwnerTerm {
     pub node: NodeId,
     pub term: u64,
     /// The link on which the claim arrived, or 0 for this node.
@@ -21,7 +21,7 @@ pub struct OwnerTerm {
 
 /// A node's claim to own a shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Claim {
+pub(crate) struct Claim {
     pub node: NodeId,
     pub term: u64,
     pub link: u64,
@@ -31,7 +31,7 @@ pub struct Claim {
 /// A lower bound on when a quorum last acknowledged an owner. Stored as two numbers because their difference can be
 /// negative.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ProvenAt {
+pub(crate) struct ProvenAt {
     echoed_ms: u64,
     age_ms: u64,
 }
@@ -46,7 +46,7 @@ impl ProvenAt {
 
 /// The latest owner of each shard.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct OwnerTerms {
+pub(crate) struct OwnerTerms {
     /// Slightly less than `cluster.lease`, to allow for clock drift and rounding to milliseconds.
     lease_ms: u64,
     shards: Vec<Newest>,
@@ -132,11 +132,6 @@ impl OwnerTerms {
         let tenure = newest.tenure.map(|tenure| (tenure.term, tenure.until_ms));
         let of_term = [tenure, newest.last].into_iter().flatten().find(|(of, _)| *of == term);
         of_term.map_or(0, |(_, until_ms)| until_ms.saturating_sub(now_ms))
-    }
-
-    /// Returns the valid owner of each shard, in shard order.
-    pub fn owners(&self, now_ms: u64) -> impl Iterator<Item = Option<OwnerTerm>> {
-        self.shards.iter().map(move |newest| newest.tenure.filter(|tenure| now_ms < tenure.until_ms))
     }
 }
 

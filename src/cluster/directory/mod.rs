@@ -3,11 +3,11 @@
 //! Start at [`Directory`]. [`heartbeat`] exchanges reports between nodes, [`lease`] turns them into leases, and `view`
 //! derives readiness. [`problems`] exchanges the problems that nodes report about themselves.
 
-pub mod lease;
+pub(crate) mod lease;
 pub(super) mod names;
 pub(super) mod view;
-pub mod heartbeat;
-pub mod problems;
+pub(crate) mod heartbeat;
+pub(crate) mod problems;
 mod catch_up;
 pub(crate) mod lag_watch;
 pub(super) mod transit;
@@ -102,7 +102,7 @@ impl PeerReports {
 
 /// The latest heartbeat from a peer.
 #[derive(Clone, Debug)]
-pub struct PeerHeartbeat {
+pub(crate) struct PeerHeartbeat {
     /// The sender's timestamp.
     sent_at_ms: u64,
     pub about: NodeReport,
@@ -165,7 +165,7 @@ impl Directory {
 
     /// Sets the callback that returns whether this node votes in the metadata group. Until it is set, the node counts
     /// as a voter.
-    pub fn ask_for_own_vote(&self, has_vote: impl Fn() -> bool + Send + Sync + 'static) {
+    pub(crate) fn ask_for_own_vote(&self, has_vote: impl Fn() -> bool + Send + Sync + 'static) {
         let _ = self.own_vote.set(Box::new(has_vote));
     }
 
@@ -177,7 +177,7 @@ impl Directory {
     }
 
     /// Triggers an immediate heartbeat.
-    pub fn spread_news(&self) {
+    pub(crate) fn spread_news(&self) {
         self.news.send_modify(|count| *count = count.wrapping_add(1));
     }
 
@@ -230,12 +230,12 @@ impl Directory {
 
     /// Whether this node is shutting down.
     #[must_use]
-    pub fn is_stopping(&self) -> bool {
+    pub(crate) fn is_stopping(&self) -> bool {
         self.is_stopping.load(Ordering::Acquire)
     }
 
     /// Tracks lease expiry, readiness and node names until dropped.
-    pub async fn watch_over(self: Arc<Self>) {
+    pub(crate) async fn watch_over(self: Arc<Self>) {
         let mut meta = self.parts.meta.watch();
         let tick = Duration::from_millis((self.parts.lease_ms / 40).clamp(10, 250));
         loop {

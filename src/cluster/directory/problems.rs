@@ -27,7 +27,7 @@ pub(super) struct Reported {
 
 impl Directory {
     /// Replaces the problems of this node.
-    pub fn report_problems(&self, problems: Vec<HealthProblem>) {
+    pub(crate) fn report_problems(&self, problems: Vec<HealthProblem>) {
         let before = self.problems_of(self.parts.me);
         let has_changed = !before.iter().map(|problem| &problem.code).eq(problems.iter().map(|problem| &problem.code));
         self.record_problems(self.parts.me, problems, clock::monotonic_ms());
@@ -44,7 +44,7 @@ impl Directory {
 
     /// Returns the problems that a node currently reports.
     #[must_use]
-    pub fn problems_of(&self, node: NodeId) -> Vec<HealthProblem> {
+    pub(crate) fn problems_of(&self, node: NodeId) -> Vec<HealthProblem> {
         let all = self.reported();
         let reported = all.get(&node).filter(|reported| self.is_current(node, reported, clock::monotonic_ms()));
         reported.map(|reported| reported.problems.clone()).unwrap_or_default()
@@ -58,7 +58,7 @@ impl Directory {
 
     /// Whether a node reports a problem that makes it unfit to lead.
     #[must_use]
-    pub fn should_not_lead(&self, node: NodeId) -> bool {
+    pub(crate) fn should_not_lead(&self, node: NodeId) -> bool {
         self.problems_of(node).iter().any(HealthProblem::prevents_leading)
     }
 
@@ -72,7 +72,7 @@ impl Directory {
 }
 
 /// Sends this node's problems and serves [`Service::Problems`].
-pub struct ProblemExchange {
+pub(crate) struct ProblemExchange {
     pub directory: Arc<Directory>,
     pub peers: Arc<dyn Peers>,
 }

@@ -29,7 +29,7 @@ impl Directory {
 
     /// Returns the latest heartbeat of a reachable peer, if any.
     #[must_use]
-    pub fn neighbour(&self, node: NodeId) -> Option<PeerHeartbeat> {
+    pub(crate) fn neighbour(&self, node: NodeId) -> Option<PeerHeartbeat> {
         self.reports().nodes.get(&node).filter(|_| self.is_reachable(node)).cloned()
     }
 
@@ -61,7 +61,7 @@ impl Directory {
 
     /// Returns the reachable members, including this node.
     #[must_use]
-    pub fn reachable(&self) -> BTreeSet<NodeId> {
+    pub(crate) fn reachable(&self) -> BTreeSet<NodeId> {
         let state = self.parts.meta.state();
         state.members().map(|(node, _)| node).filter(|node| self.is_reachable(*node)).collect()
     }
@@ -77,7 +77,7 @@ impl Directory {
 
     /// Returns the owner of a shard and the group membership that it reports.
     #[must_use]
-    pub fn members_of(&self, shard: ShardId) -> Option<(NodeId, GroupMembers)> {
+    pub(crate) fn members_of(&self, shard: ShardId) -> Option<(NodeId, GroupMembers)> {
         self.shard(shard).map(|(node, owned)| (node, owned.members))
     }
 
@@ -88,7 +88,7 @@ impl Directory {
 
     /// Returns the member status of this run. A restart ends a drain, even before the new run has been announced.
     #[must_use]
-    pub fn own_standing(&self) -> Option<MemberStatus> {
+    pub(crate) fn own_standing(&self) -> Option<MemberStatus> {
         let state = self.parts.meta.state();
         let member = state.nodes.get(&self.parts.me)?;
         let is_over = member.standing == MemberStatus::Draining && member.run != self.parts.run;
@@ -106,7 +106,7 @@ impl Directory {
 
     /// Returns the reasons why this node cannot serve. Empty if it is ready.
     #[must_use]
-    pub fn not_ready_reasons(&self) -> Vec<String> {
+    pub(crate) fn not_ready_reasons(&self) -> Vec<String> {
         self.reasons_with(&self.ownerless())
     }
 
@@ -114,7 +114,7 @@ impl Directory {
     /// majority, which suggests that this node is cut off. If only a few lack an owner, other nodes cannot serve them
     /// either.
     #[must_use]
-    pub fn cut_off_reasons(&self) -> Vec<String> {
+    pub(crate) fn cut_off_reasons(&self) -> Vec<String> {
         let ownerless = self.ownerless();
         let are_most = 2 * ownerless.len() > usize::from(self.parts.shard_count);
         self.reasons_with(if are_most { &ownerless } else { &[] })
@@ -250,7 +250,7 @@ impl Directory {
 
     /// Returns this node's progress in catching up its assigned replicas.
     #[must_use]
-    pub fn catching_up(&self) -> CatchingUp {
+    pub(crate) fn catching_up(&self) -> CatchingUp {
         let (state, me) = (self.parts.meta.state(), self.parts.me);
         let is_planned = state.standing(me) == Some(MemberStatus::Ready) && state.placement_revision == state.nodes_revision;
         let mut count = CatchingUp { is_planned, has_vote: self.has_own_vote(), ..CatchingUp::default() };
@@ -264,7 +264,7 @@ impl Directory {
 
 /// A node's progress in catching up its assigned replicas.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct CatchingUp {
+pub(crate) struct CatchingUp {
     /// Whether the current placement takes this node into account.
     pub is_planned: bool,
     /// Replicas that have caught up and vote.

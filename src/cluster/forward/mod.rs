@@ -3,7 +3,7 @@
 //!
 //! Start at [`Router`]. [`serve`] handles forwarded calls on the owner, and `wire` defines the messages.
 
-pub mod serve;
+pub(crate) mod serve;
 pub(super) mod wire;
 
 use std::collections::BTreeMap;
@@ -43,7 +43,7 @@ const OUTCOMES_TICK: Duration = Duration::from_millis(250);
 const READ_TRANSFER_MAX: Duration = Duration::from_secs(60);
 
 /// The inputs of [`Router::new`].
-pub struct RouterParts {
+pub(crate) struct RouterParts {
     pub owners: Arc<dyn Owners>,
     pub peers: Arc<dyn Peers>,
     /// The users that this node owns.
@@ -57,7 +57,7 @@ pub struct RouterParts {
 }
 
 /// Implements [`Users`] and [`Read`] for the whole cluster.
-pub struct Router {
+pub(crate) struct Router {
     parts: RouterParts,
     outcomes_changed: watch::Sender<u64>,
 }

@@ -21,7 +21,7 @@ use crate::ledger::{Applied, Command};
 const CALLS_MAX: usize = 16_384;
 
 /// Serves [`crate::interfaces::peers::Service::Call`] from this node's users and ledgers.
-pub struct ServeCalls {
+pub(crate) struct ServeCalls {
     local: Arc<Local>,
     runtime: Handle,
     permits: Arc<Semaphore>,

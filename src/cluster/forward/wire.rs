@@ -79,7 +79,7 @@ pub(crate) enum OwnerRequest {
 
 impl OwnerRequest {
     /// Returns the shortest request for these commands.
-    pub fn of_commands(mut commands: Vec<Command>) -> OwnerRequest {
+    pub(crate) fn of_commands(mut commands: Vec<Command>) -> OwnerRequest {
         match Repeats::extract(&mut commands) {
             Some(repeats) => OwnerRequest::SharedPayloads(commands, repeats),
             None => OwnerRequest::Commands(commands),
@@ -87,7 +87,7 @@ impl OwnerRequest {
     }
 
     /// Whether this is a read whose response can be large enough to travel as bulk data.
-    pub fn may_be_large_read(&self) -> bool {
+    pub(crate) fn may_be_large_read(&self) -> bool {
         match self {
             OwnerRequest::User(_)
             | OwnerRequest::Deliveries { .. }
@@ -154,7 +154,7 @@ macro_rules! convert_reads {
 
         impl $message {
             /// Returns `None` if the message is not part of a read.
-            pub fn into_read(self) -> Option<$read> {
+            pub(crate) fn into_read(self) -> Option<$read> {
                 match self {
                     $($message::$variant $fields => Some($read::$variant $fields),)*
                     _ => None,

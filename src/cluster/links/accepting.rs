@@ -22,7 +22,7 @@ use super::socket::{Duplex, secure_accepted, tune};
 const PAUSE_AFTER_ERROR: Duration = Duration::from_millis(100);
 
 /// Accepts connections until aborted. Aborting also cancels the handshakes in flight.
-pub async fn accept_all(shared: Arc<LinkState>, listener: TcpListener) {
+pub(crate) async fn accept_all(shared: Arc<LinkState>, listener: TcpListener) {
     let mut tasks = JoinSet::new();
     let mut in_flight: VecDeque<(SocketAddr, AbortHandle)> = VecDeque::new();
     loop {

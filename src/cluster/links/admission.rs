@@ -120,7 +120,7 @@ impl Admission {
 
     /// Rejects members of 0.8.0 until a shard has reached its rules. This node would switch the shards that it leads,
     /// although those members may still have an older one beside them.
-    pub fn start_unswitched(&mut self) {
+    pub(crate) fn start_unswitched(&mut self) {
         self.started_unswitched = true;
     }
 

@@ -70,7 +70,7 @@ impl DialError {
 }
 
 /// The task that keeps one member linked.
-pub struct Dialer {
+pub(crate) struct Dialer {
     pub shared: Arc<LinkState>,
     pub node: NodeId,
     /// Interrupts the backoff.

@@ -39,7 +39,7 @@ impl Services {
 ///
 /// # Errors
 /// The peer ended the link.
-pub fn dispatch(link: &Arc<Link>, shared: &LinkState, message: Incoming) -> Result<(), CloseReason> {
+pub(crate) fn dispatch(link: &Arc<Link>, shared: &LinkState, message: Incoming) -> Result<(), CloseReason> {
     let Incoming { kind, lane, service, id, body } = message;
     let meters = &link.meters.r#in[index_of(lane)];
     meters.bytes.increment(u64::try_from(body.len()).unwrap_or(u64::MAX));

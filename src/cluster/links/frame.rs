@@ -7,17 +7,17 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::interfaces::peers::{Lane, Service};
 
-pub const HEADER_BYTES: usize = 24;
+pub(crate) const HEADER_BYTES: usize = 24;
 /// Maximum payload of one fragment.
-pub const FRAGMENT_MAX_BYTES: usize = 64 * 1024;
+pub(crate) const FRAGMENT_MAX_BYTES: usize = 64 * 1024;
 /// All lanes, highest priority first. A lane's index is its number on the wire.
-pub const LANES: [Lane; 3] = [Lane::Raft, Lane::Session, Lane::Snapshot];
+pub(crate) const LANES: [Lane; 3] = [Lane::Raft, Lane::Session, Lane::Snapshot];
 
 const FLAG_MORE: u8 = 1;
 
 /// Returns a lane's index in [`LANES`].
 #[must_use]
-pub const fn index_of(lane: Lane) -> usize {
+pub(crate) const fn index_of(lane: Lane) -> usize {
     match lane {
         Lane::Raft => 0,
         Lane::Session => 1,
@@ -27,7 +27,7 @@ pub const fn index_of(lane: Lane) -> usize {
 
 /// Returns a lane's metric label.
 #[must_use]
-pub const fn lane_label(lane: Lane) -> &'static str {
+pub(crate) const fn lane_label(lane: Lane) -> &'static str {
     match lane {
         Lane::Raft => "raft",
         Lane::Session => "session",
@@ -37,7 +37,7 @@ pub const fn lane_label(lane: Lane) -> &'static str {
 
 /// Looks up a service by its wire number. Returns `None` for a service added in a later version.
 #[must_use]
-pub fn service_of(number: u8) -> Option<Service> {
+pub(crate) fn service_of(number: u8) -> Option<Service> {
     Service::ALL.into_iter().find(|service| *service as u8 == number)
 }
 

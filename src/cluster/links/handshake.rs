@@ -32,7 +32,7 @@ const TLS_ALERT: u8 = 0x15;
 
 /// Why a handshake failed.
 #[derive(Debug, thiserror::Error)]
-pub enum HandshakeError {
+pub(crate) enum HandshakeError {
     /// This node rejected the peer.
     #[error("rejected: {0}")]
     Rejected(LinkRejection),
@@ -48,7 +48,7 @@ pub enum HandshakeError {
 
 /// Whether a message from the peer is authenticated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Proven {
+pub(crate) enum Proven {
     Yes,
     No,
 }
@@ -117,7 +117,7 @@ pub struct Me<'a> {
 
 /// The role and target of a dial.
 #[derive(Clone, Copy, Debug)]
-pub struct DialRequest {
+pub(crate) struct DialRequest {
     pub role: Role,
     /// The expected node, or 0 for any node.
     pub to: NodeId,
@@ -127,7 +127,7 @@ pub struct DialRequest {
 ///
 /// # Errors
 /// [`HandshakeError`].
-pub async fn dial<S: Wire>(
+pub(crate) async fn dial<S: Wire>(
     stream: &mut S,
     me: &Me<'_>,
     request: DialRequest,
@@ -208,7 +208,7 @@ async fn read_verdict<'b, S: Wire>(
 ///
 /// # Errors
 /// [`HandshakeError`].
-pub async fn accept<S: Wire>(
+pub(crate) async fn accept<S: Wire>(
     stream: &mut S,
     me: &Me<'_>,
     check_peer: impl FnOnce(&Hello<'_>, u16) -> Result<Option<HistoryCheck>, RejectedDialer> + Send,

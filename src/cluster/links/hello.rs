@@ -11,15 +11,15 @@ use crate::ledger::model::version::Version;
 /// The protocol version of this build. Each new version adds one, and older ones stay supported for a release.
 ///
 /// It equals the ledger's rule version, so it also shows which rules a peer supports.
-pub const VERSION: u16 = Version::NEWEST.0;
+pub(crate) const VERSION: u16 = Version::NEWEST.0;
 /// The oldest supported protocol version, which is that of 0.8.0.
-pub const OLDEST_VERSION: u16 = Version::OLDEST_SERVED.0;
+pub(crate) const OLDEST_VERSION: u16 = Version::OLDEST_SERVED.0;
 /// Size of the hello prefix. Its layout is the same in every version and must never change.
-pub const PREFIX_BYTES: usize = 16;
+pub(crate) const PREFIX_BYTES: usize = 16;
 /// Maximum body size of a hello or verdict.
-pub const BODY_MAX_BYTES: usize = 512;
-pub const CHALLENGE_BYTES: usize = 48;
-pub const NONCE_BYTES: usize = 32;
+pub(crate) const BODY_MAX_BYTES: usize = 512;
+pub(crate) const CHALLENGE_BYTES: usize = 48;
+pub(crate) const NONCE_BYTES: usize = 32;
 
 const MAGIC: &[u8; 8] = b"engage\x00L";
 const ID_MAX_BYTES: usize = 64;
@@ -179,7 +179,7 @@ fn write_body(body: &impl Serialize, identity: &Identity<'_>, buffer: &mut [u8])
 /// # Errors
 /// [`LinkRejection::Broken`] or [`LinkRejection::TooLong`]. The inner result is [`LinkRejection::Version`] if there is
 /// no common version.
-pub fn read_prefix(prefix: &[u8; PREFIX_BYTES]) -> Result<(Result<u16, LinkRejection>, usize), LinkRejection> {
+pub(crate) fn read_prefix(prefix: &[u8; PREFIX_BYTES]) -> Result<(Result<u16, LinkRejection>, usize), LinkRejection> {
     if &prefix[..8] != MAGIC {
         return Err(LinkRejection::Broken);
     }
@@ -195,7 +195,7 @@ pub fn read_prefix(prefix: &[u8; PREFIX_BYTES]) -> Result<(Result<u16, LinkRejec
 }
 
 /// Encodes the second message: the acceptor's version and nonce, or a rejection. It does not identify the acceptor.
-pub fn write_challenge(version: u16, result: Result<&Nonce, LinkRejection>) -> [u8; CHALLENGE_BYTES] {
+pub(crate) fn write_challenge(version: u16, result: Result<&Nonce, LinkRejection>) -> [u8; CHALLENGE_BYTES] {
     let mut bytes = [0; CHALLENGE_BYTES];
     bytes[..8].copy_from_slice(MAGIC);
     bytes[8..10].copy_from_slice(&version.to_le_bytes());
@@ -210,7 +210,7 @@ pub fn write_challenge(version: u16, result: Result<&Nonce, LinkRejection>) -> [
 ///
 /// # Errors
 /// The outer error means that the challenge is invalid. The inner error is the acceptor's rejection.
-pub fn read_challenge(bytes: &[u8; CHALLENGE_BYTES]) -> Result<Result<u16, LinkRejection>, LinkRejection> {
+pub(crate) fn read_challenge(bytes: &[u8; CHALLENGE_BYTES]) -> Result<Result<u16, LinkRejection>, LinkRejection> {
     if &bytes[..8] != MAGIC {
         return Err(LinkRejection::Broken);
     }
@@ -225,7 +225,7 @@ pub fn read_challenge(bytes: &[u8; CHALLENGE_BYTES]) -> Result<Result<u16, LinkR
 ///
 /// # Errors
 /// [`LinkRejection::TooLong`], [`LinkRejection::Broken`].
-pub fn write_identity(identity: &Identity<'_>, buffer: &mut [u8; BODY_MAX_BYTES]) -> Result<usize, LinkRejection> {
+pub(crate) fn write_identity(identity: &Identity<'_>, buffer: &mut [u8; BODY_MAX_BYTES]) -> Result<usize, LinkRejection> {
     write_body(identity, identity, buffer)
 }
 
@@ -233,7 +233,7 @@ pub fn write_identity(identity: &Identity<'_>, buffer: &mut [u8; BODY_MAX_BYTES]
 ///
 /// # Errors
 /// [`LinkRejection::Broken`].
-pub fn read_identity(body: &[u8]) -> Result<Identity<'_>, LinkRejection> {
+pub(crate) fn read_identity(body: &[u8]) -> Result<Identity<'_>, LinkRejection> {
     let (mut identity, extension): (Identity<'_>, _) = read_body(body)?;
     identity.extension = extension;
     if identity.is_valid() { Ok(identity) } else { Err(LinkRejection::Broken) }

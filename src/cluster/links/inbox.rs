@@ -43,7 +43,7 @@ struct Partial {
 }
 
 /// Reads messages from a stream.
-pub struct Inbox<R> {
+pub(crate) struct Inbox<R> {
     reader: R,
     buffer: Box<[u8]>,
     /// `start..end` is the unconsumed part of the buffer.

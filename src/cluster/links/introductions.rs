@@ -16,10 +16,10 @@ use crate::cluster::format;
 use crate::interfaces::peers::{Lane, NodeId};
 
 /// The service number of an introduction. It is not that of any service.
-pub const SERVICE: u8 = 0;
+pub(crate) const SERVICE: u8 = 0;
 
 /// Introduces a member that has completed a handshake at `source`.
-pub fn send(shared: &LinkState, peer: &Peer, source: SocketAddr) {
+pub(crate) fn send(shared: &LinkState, peer: &Peer, source: SocketAddr) {
     let Some(knock) = Knock::new(&peer.address, source) else { return };
     let body = format::encode(&(peer.node, knock));
     for link in shared.links().into_iter().filter(|link| link.up.node != peer.node) {
@@ -29,7 +29,7 @@ pub fn send(shared: &LinkState, peer: &Peer, source: SocketAddr) {
     }
 }
 
-pub fn receive(shared: &LinkState, body: &[u8]) {
+pub(crate) fn receive(shared: &LinkState, body: &[u8]) {
     match format::decode::<(NodeId, Knock)>(body) {
         Ok((node, knock)) => {
             if let Some(member) = shared.members().member(node) {

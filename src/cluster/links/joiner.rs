@@ -25,7 +25,7 @@ use crate::ledger::model::ids::EdgeId;
 
 /// The identity and timeouts of a joiner.
 #[derive(Clone, Debug)]
-pub struct JoinerConfig {
+pub(crate) struct JoinerConfig {
     pub secret: LinkSecret,
     pub tls: Option<LinkTls>,
     pub node_uuid: String,
@@ -50,7 +50,7 @@ impl JoinerConfig {
 
 /// The authenticated identity of a node that a joiner reached.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NodeInfo {
+pub(crate) struct NodeInfo {
     /// Empty if the node belongs to no cluster.
     pub cluster_id: String,
     pub uuid: String,
@@ -112,7 +112,7 @@ const HOSTS_MAX: usize = 128;
 ///
 /// # Errors
 /// [`JoinerError`].
-pub async fn send_join_request(address: &str, config: &JoinerConfig, body: Bytes) -> Result<Bytes, JoinerError> {
+pub(crate) async fn send_join_request(address: &str, config: &JoinerConfig, body: Bytes) -> Result<Bytes, JoinerError> {
     let mut failed = None;
     let unreachable = |error| JoinerError::Unreachable { address: address.to_owned(), error };
     for resolved in resolve(address, config).await.map_err(unreachable)? {
@@ -132,7 +132,7 @@ pub(super) async fn test_handshake(address: &str, config: &JoinerConfig) -> Resu
 
 /// The result of probing one resolved address.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ProbeResult {
+pub(crate) enum ProbeResult {
     /// This node.
     Itself,
     /// A member of a cluster.
@@ -147,7 +147,7 @@ pub enum ProbeResult {
 
 /// One resolved address of a name.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ProbedAddress {
+pub(crate) struct ProbedAddress {
     pub address: SocketAddr,
     /// Whether the address belongs to this machine.
     pub is_here: bool,
@@ -158,7 +158,7 @@ pub struct ProbedAddress {
 ///
 /// # Errors
 /// The name could not be resolved.
-pub async fn probe_address(address: &str, config: &JoinerConfig) -> io::Result<Vec<ProbedAddress>> {
+pub(crate) async fn probe_address(address: &str, config: &JoinerConfig) -> io::Result<Vec<ProbedAddress>> {
     let addresses = resolve(address, config).await?;
     let is_one = addresses.len() == 1;
     let located = |host: NodeInfo, resolved: SocketAddr| {
@@ -178,7 +178,7 @@ pub async fn probe_address(address: &str, config: &JoinerConfig) -> io::Result<V
 }
 
 /// Returns the members, other than this node, that are running at the addresses a name resolves to.
-pub async fn members_at(address: &str, config: &JoinerConfig) -> Vec<NodeInfo> {
+pub(crate) async fn members_at(address: &str, config: &JoinerConfig) -> Vec<NodeInfo> {
     let member = |probed: ProbedAddress| if let ProbeResult::Member(host) = probed.seen { Some(host) } else { None };
     probe_address(address, config).await.unwrap_or_default().into_iter().filter_map(member).collect()
 }

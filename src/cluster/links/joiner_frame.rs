@@ -9,7 +9,7 @@ use super::inbox::InboxError;
 use crate::interfaces::peers::Lane;
 
 /// Maximum size of a joiner request or response.
-pub const JOINER_MAX_BYTES: usize = FRAGMENT_MAX_BYTES;
+pub(crate) const JOINER_MAX_BYTES: usize = FRAGMENT_MAX_BYTES;
 const STEP_BYTES: usize = 4 * 1024;
 
 /// Writes the frame.
@@ -32,7 +32,7 @@ pub async fn write<S: Wire>(stream: &mut S, kind: Kind, service: u8, body: &[u8]
 ///
 /// # Errors
 /// [`InboxError`].
-pub async fn read<S: Wire>(stream: &mut S) -> Result<(Header, Bytes), InboxError> {
+pub(crate) async fn read<S: Wire>(stream: &mut S) -> Result<(Header, Bytes), InboxError> {
     let mut head = [0; HEADER_BYTES];
     stream.read_exact(&mut head).await?;
     let header = Header::read(&head)?;

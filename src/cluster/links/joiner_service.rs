@@ -18,7 +18,7 @@ use super::socket::Duplex;
 use crate::interfaces::peers::{NodeId, PeerResponder, Service};
 
 /// One joiner connection.
-pub struct JoinerCall {
+pub(crate) struct JoinerCall {
     pub shared: Arc<LinkState>,
     pub stream: Box<dyn Duplex>,
     pub address: SocketAddr,

@@ -21,7 +21,7 @@ use crate::interfaces::peers::Lane;
 use crate::util::clock;
 
 /// Target size of one write. The last fragment may exceed it.
-pub const WRITE_BYTES: usize = 256 * 1024;
+pub(crate) const WRITE_BYTES: usize = 256 * 1024;
 /// Number of writes that a lane may be left out of before it goes first.
 const STARVED_WRITES: u32 = 8;
 /// Number of fragments on the snapshot lane that may overtake a large response before it sends one.
@@ -41,7 +41,7 @@ pub struct Outgoing {
 }
 
 /// A fragment to send.
-pub struct Fragment {
+pub(crate) struct Fragment {
     pub header: Header,
     pub bytes: Bytes,
 }
@@ -106,7 +106,7 @@ impl Lanes {
 
     /// Queues a control frame ahead of all lanes. If the control queue is full, the peer has stopped reading: the frame
     /// is dropped and the link will time out.
-    pub fn push_control(&self, header: Header) {
+    pub(crate) fn push_control(&self, header: Header) {
         let mut state = self.lock();
         if state.is_closed {
             return;
@@ -123,7 +123,7 @@ impl Lanes {
     }
 
     /// Records the acknowledgement of a mark.
-    pub fn ack_mark(&self, mark: u64) {
+    pub(crate) fn ack_mark(&self, mark: u64) {
         self.lock().window.record_ack(mark, clock::monotonic());
         self.changed.notify_one();
     }
@@ -152,14 +152,14 @@ impl Lanes {
 
     /// Returns the queued bytes per lane.
     #[must_use]
-    pub fn queued_bytes(&self) -> [usize; 3] {
+    pub(crate) fn queued_bytes(&self) -> [usize; 3] {
         let [raft, session, snapshot, large_responses] = &self.lock().queues;
         [raft.bytes, session.bytes, snapshot.bytes + large_responses.bytes]
     }
 
     /// Waits for data and puts the fragments of the next write into `write`, which must be empty. Returns `false` once
     /// the lanes are closed and drained. Must not be called concurrently.
-    pub async fn next_write(&self, write: &mut Vec<Fragment>) -> bool {
+    pub(crate) async fn next_write(&self, write: &mut Vec<Fragment>) -> bool {
         loop {
             let is_drained = {
                 let mut state = self.lock();

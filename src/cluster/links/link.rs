@@ -72,7 +72,7 @@ impl Link {
     ///
     /// # Errors
     /// [`PeerError::NotSent`].
-    pub fn send_message(&self, lane: Lane, service: Service, body: Bytes) -> Result<(), PeerError> {
+    pub(crate) fn send_message(&self, lane: Lane, service: Service, body: Bytes) -> Result<(), PeerError> {
         self.send(lane, Outgoing { kind: Kind::Message, service: service as u8, id: 0, body })
     }
 
@@ -80,7 +80,7 @@ impl Link {
     ///
     /// # Errors
     /// [`PeerError::NotSent`].
-    pub fn send_request(&self, lane: Lane, service: Service, body: Bytes) -> Result<PendingRequest, PeerError> {
+    pub(crate) fn send_request(&self, lane: Lane, service: Service, body: Bytes) -> Result<PendingRequest, PeerError> {
         let request = self.requests.begin().ok_or(PeerError::NotSent)?;
         self.send(lane, Outgoing { kind: Kind::Request, service: service as u8, id: request.id, body })?;
         Ok(request)

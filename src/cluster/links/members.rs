@@ -84,7 +84,7 @@ impl Members {
     }
 
     /// Records that the cluster state covers all IDs up to `node`.
-    pub fn raise_highest_known(&mut self, node: NodeId) {
+    pub(crate) fn raise_highest_known(&mut self, node: NodeId) {
         self.highest_known = self.highest_known.max(node);
     }
 
@@ -101,7 +101,7 @@ impl Members {
     }
 
     /// Records an address at which a member was seen, and wakes its dialer.
-    pub fn saw(&mut self, node: NodeId, address: &str) {
+    pub(crate) fn saw(&mut self, node: NodeId, address: &str) {
         let Some(member) = self.member(node).filter(|_| !address.is_empty()) else { return };
         if member.seen_at.as_deref() != Some(address) {
             member.seen_at = Some(address.to_owned());
@@ -110,7 +110,7 @@ impl Members {
     }
 
     /// Makes all dialers retry immediately.
-    pub fn wake_dialers(&self) {
+    pub(crate) fn wake_dialers(&self) {
         self.by_id.values().for_each(|member| member.wake.notify_one());
     }
 
@@ -121,30 +121,30 @@ impl Members {
     }
 
     /// Returns the version of a node's most recent link.
-    pub fn version_of(&self, node: NodeId) -> u16 {
+    pub(crate) fn version_of(&self, node: NodeId) -> u16 {
         self.by_id.get(&node).and_then(|member| member.version).unwrap_or(OLDEST_VERSION)
     }
 
     /// Records the result of the last handshake with a member.
-    pub fn set_mismatch(&mut self, node: NodeId, mismatch: Option<Mismatch>) {
+    pub(crate) fn set_mismatch(&mut self, node: NodeId, mismatch: Option<Mismatch>) {
         if let Some(member) = self.member(node) {
             member.mismatch = mismatch;
         }
     }
 
     /// Returns the members that have a mismatch.
-    pub fn mismatches(&self) -> BTreeMap<NodeId, Mismatch> {
+    pub(crate) fn mismatches(&self) -> BTreeMap<NodeId, Mismatch> {
         let members = self.by_id.iter().filter(|(_, member)| member.address.is_some());
         members.filter_map(|(node, member)| Some((*node, member.mismatch.clone()?))).collect()
     }
 
     /// Whether there is any other member.
-    pub fn has_members(&self) -> bool {
+    pub(crate) fn has_members(&self) -> bool {
         self.by_id.values().any(|member| member.address.is_some())
     }
 
     /// Removes and returns all dialer handles.
-    pub fn take_dialers(&mut self) -> Vec<AbortHandle> {
+    pub(crate) fn take_dialers(&mut self) -> Vec<AbortHandle> {
         self.by_id.values_mut().filter_map(|member| member.dialer.take()).collect()
     }
 
@@ -184,7 +184,7 @@ impl Members {
     ///
     /// # Errors
     /// [`LinkRejection`].
-    pub fn verify_uuid(&mut self, node: NodeId, uuid: &str) -> Result<(), LinkRejection> {
+    pub(crate) fn verify_uuid(&mut self, node: NodeId, uuid: &str) -> Result<(), LinkRejection> {
         if node == self.me {
             return Err(LinkRejection::WrongUuid);
         }

@@ -43,19 +43,19 @@ impl Meters {
         }
     }
 
-    pub fn came_up(&self) {
+    pub(crate) fn came_up(&self) {
         self.up.set(1.0);
         self.opened.increment(1);
     }
 
     /// Marks the link as down and its queues as empty.
-    pub fn went_down(&self) {
+    pub(crate) fn went_down(&self) {
         self.up.set(0.0);
         self.show_queues([0; 3]);
     }
 
     /// Sets the queued bytes per lane.
-    pub fn show_queues(&self, bytes: [usize; 3]) {
+    pub(crate) fn show_queues(&self, bytes: [usize; 3]) {
         for (gauge, bytes) in self.queue_bytes.iter().zip(bytes) {
             gauge.set(f64::from(u32::try_from(bytes).unwrap_or(u32::MAX)));
         }

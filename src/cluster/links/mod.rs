@@ -61,14 +61,15 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tracing::error;
 
-pub use config::{LaneLimit, LinkConfig, LinkSecret, LinkTuning};
-pub use joiner::{JoinerConfig, JoinerError, NodeInfo, ProbeResult, ProbedAddress, members_at, probe_address, send_join_request};
+pub use config::{LinkConfig, LinkSecret, LinkTuning};
+pub use joiner::JoinerError;
+pub(crate) use joiner::{JoinerConfig, NodeInfo, ProbeResult, ProbedAddress, members_at, probe_address, send_join_request};
 pub(super) use meters::Meters;
 pub(crate) use mismatch::Mismatch;
 pub use rejection::LinkRejection;
-pub use starting::{Starting, StartupListener};
-pub use tls::{LinkTls, LinkTlsError, LinkTlsFiles};
-pub use unformed::Unformed;
+pub(crate) use starting::{Starting, StartupListener};
+pub(crate) use tls::{LinkTls, LinkTlsError, LinkTlsFiles};
+pub(crate) use unformed::Unformed;
 
 use crate::interfaces::network::{IdentityRejection, LinkUp, LinkWatch, Network};
 use crate::interfaces::peers::{Lane, NodeId, PeerError, Peers, Serve, Service};
@@ -120,7 +121,7 @@ impl Links {
 
     /// Whether there is another member to link with.
     #[must_use]
-    pub fn has_peers(&self) -> bool {
+    pub(crate) fn has_peers(&self) -> bool {
         self.shared.members().has_members()
     }
 
@@ -158,8 +159,8 @@ impl Links {
     }
 
     /// Returns how many peers this node has rejected for a reason.
-    #[must_use]
-    pub fn refused_count(&self, rejection: LinkRejection) -> u64 {
+    #[cfg(test)]
+    pub(crate) fn refused_count(&self, rejection: LinkRejection) -> u64 {
         self.shared.rejections.count_of(rejection)
     }
 }

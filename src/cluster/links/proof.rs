@@ -6,14 +6,14 @@ use sha2::Sha256;
 
 use super::config::{Key, LinkSecret};
 
-pub const PROOF_BYTES: usize = 32;
+pub(crate) const PROOF_BYTES: usize = 32;
 
 /// A proof in wire format.
-pub type Proof = [u8; PROOF_BYTES];
+pub(crate) type Proof = [u8; PROOF_BYTES];
 
 /// The side that makes a proof.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Side {
+pub(crate) enum Side {
     Dialer,
     Acceptor,
 }
@@ -39,19 +39,19 @@ fn mac(key: &Key, side: Side, transcript: &[&[u8]]) -> Hmac<Sha256> {
 
 /// Computes the proof for a transcript.
 #[must_use]
-pub fn prove(secret: &LinkSecret, side: Side, transcript: &[&[u8]]) -> Proof {
+pub(crate) fn prove(secret: &LinkSecret, side: Side, transcript: &[&[u8]]) -> Proof {
     mac(&secret.current(), side, transcript).finalize().into_bytes().into()
 }
 
 /// Verifies a proof, comparing in constant time.
 #[must_use]
-pub fn verify(secret: &LinkSecret, side: Side, transcript: &[&[u8]], proof: &Proof) -> bool {
+pub(crate) fn verify(secret: &LinkSecret, side: Side, transcript: &[&[u8]], proof: &Proof) -> bool {
     matching_secret(secret, side, transcript, proof).is_some()
 }
 
 /// Returns the secret that a proof was made with, if it is known. Use it to respond: the peer may know no other.
 #[must_use]
-pub fn matching_secret(secret: &LinkSecret, side: Side, transcript: &[&[u8]], proof: &Proof) -> Option<LinkSecret> {
+pub(crate) fn matching_secret(secret: &LinkSecret, side: Side, transcript: &[&[u8]], proof: &Proof) -> Option<LinkSecret> {
     let key = secret.all().into_iter().find(|key| mac(key, side, transcript).verify_slice(proof).is_ok())?;
     Some(LinkSecret::of(vec![key]))
 }

@@ -82,7 +82,7 @@ impl LinkRejection {
     /// Whether the cause is the data or process of an authenticated node. Every member rejects such a node until the
     /// cause is fixed.
     #[must_use]
-    pub const fn is_about_the_node(self) -> bool {
+    pub(crate) const fn is_about_the_node(self) -> bool {
         matches!(self, LinkRejection::Removed | LinkRejection::WrongUuid | LinkRejection::RunsElsewhere | LinkRejection::DiskWentBack)
     }
 
@@ -150,13 +150,13 @@ impl RejectionLog {
     }
 
     /// Returns how many peers this node has rejected for a reason.
-    #[must_use]
+    #[cfg(test)]
     pub fn count_of(&self, rejection: LinkRejection) -> u64 {
         self.counts[rejection as usize - 1].load(Ordering::Relaxed)
     }
 
     /// Whether this reason is due to be logged for `node`, which may be this node.
-    pub fn should_log(&self, node: NodeId, rejection: LinkRejection) -> bool {
+    pub(crate) fn should_log(&self, node: NodeId, rejection: LinkRejection) -> bool {
         self.logged.lock().unwrap_or_else(PoisonError::into_inner).should_log(node, rejection, clock::monotonic())
     }
 

@@ -98,12 +98,12 @@ impl LinkState {
     }
 
     /// Returns the link to a node if it is up.
-    pub fn link_to(&self, node: NodeId) -> Option<Arc<Link>> {
+    pub(crate) fn link_to(&self, node: NodeId) -> Option<Arc<Link>> {
         self.established.load().get(&node).filter(|link| !link.is_ended()).map(Arc::clone)
     }
 
     /// Like [`LinkState::link_to`], but includes an ended link whose watchers have not all been notified.
-    pub fn last_link_to(&self, node: NodeId) -> Option<Arc<Link>> {
+    pub(crate) fn last_link_to(&self, node: NodeId) -> Option<Arc<Link>> {
         self.established.load().get(&node).map(Arc::clone)
     }
 
@@ -123,12 +123,12 @@ impl LinkState {
     }
 
     /// Records that this node was removed.
-    pub fn was_removed(&self) {
+    pub(crate) fn was_removed(&self) {
         self.removed.send_replace(true);
     }
 
     /// Returns the check that a member must pass against its own run history.
-    pub fn history_check(&self, node: NodeId) -> HistoryCheck {
+    pub(crate) fn history_check(&self, node: NodeId) -> HistoryCheck {
         HistoryCheck { last_seen: self.config.disks.last_seen(node) }
     }
 
@@ -198,7 +198,7 @@ impl LinkState {
     }
 
     /// Set when members permanently reject this process's identity.
-    pub fn identity_rejection(&self) -> watch::Receiver<Option<IdentityRejection>> {
+    pub(crate) fn identity_rejection(&self) -> watch::Receiver<Option<IdentityRejection>> {
         self.identity_rejection.subscribe()
     }
 
@@ -258,7 +258,7 @@ impl LinkState {
     }
 
     /// Notifies watchers that a link came up.
-    pub fn notify_up(&self, up: &LinkUp) {
+    pub(crate) fn notify_up(&self, up: &LinkUp) {
         for watcher in self.all_watchers() {
             watcher.up(up.clone());
         }
@@ -267,7 +267,7 @@ impl LinkState {
 
     /// Notifies watchers that a member's process has ended, after its port refused a connection. Fires at most once per
     /// link.
-    pub fn notify_process_ended(&self, node: NodeId) {
+    pub(crate) fn notify_process_ended(&self, node: NodeId) {
         let is_new = self.members().member(node).is_some_and(|member| {
             let ended_count = std::mem::replace(&mut member.ended_count, member.link_count);
             member.link_count > ended_count
@@ -281,7 +281,7 @@ impl LinkState {
     }
 
     /// Notifies watchers that a link went down, then frees its slot for the next link.
-    pub fn notify_down(&self, link: &Link) {
+    pub(crate) fn notify_down(&self, link: &Link) {
         for watcher in self.all_watchers() {
             watcher.down(link.up.node, link.up.link);
         }

@@ -52,7 +52,7 @@ pub async fn connect(address: &str, timeout_ms: u64) -> io::Result<TcpStream> {
 }
 
 /// Whether a connection leads back to this node's own listener.
-pub fn is_self_connection(stream: &TcpStream, listening: SocketAddr) -> bool {
+pub(crate) fn is_self_connection(stream: &TcpStream, listening: SocketAddr) -> bool {
     let (Ok(from), Ok(to)) = (stream.local_addr(), stream.peer_addr()) else { return false };
     let [from_ip, to_ip, own_ip] = [from, to, listening].map(|address| address.ip().to_canonical());
     let is_own_ip = if own_ip.is_unspecified() { to_ip == from_ip || to_ip.is_loopback() } else { to_ip == own_ip };
@@ -60,7 +60,7 @@ pub fn is_self_connection(stream: &TcpStream, listening: SocketAddr) -> bool {
 }
 
 /// Whether an address belongs to this machine. Sends no packets.
-pub fn is_here(address: SocketAddr) -> bool {
+pub(crate) fn is_here(address: SocketAddr) -> bool {
     let any: IpAddr = if address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
     // For a local destination, the kernel picks the same address as the source.
     let from = UdpSocket::bind((any, 0)).and_then(|socket| socket.connect(address).and_then(|()| socket.local_addr()));
@@ -68,7 +68,7 @@ pub fn is_here(address: SocketAddr) -> bool {
 }
 
 /// Sets socket options for latency and failure detection. The link still works if one cannot be set.
-pub fn tune(stream: &TcpStream, tuning: &LinkTuning) {
+pub(crate) fn tune(stream: &TcpStream, tuning: &LinkTuning) {
     let socket = SockRef::from(stream);
     let keep_alive = TcpKeepalive::new().with_time(KEEP_ALIVE_AFTER).with_interval(KEEP_ALIVE_EVERY);
     let mut set = socket.set_tcp_nodelay(true).and(socket.set_tcp_keepalive(&keep_alive));
@@ -87,7 +87,7 @@ pub fn tune(stream: &TcpStream, tuning: &LinkTuning) {
 ///
 /// # Errors
 /// The host is not a valid server name, or the peer's certificate is not accepted.
-pub async fn secure_dialed(stream: TcpStream, address: &str, tls: Option<&LinkTls>) -> io::Result<Box<dyn Duplex>> {
+pub(crate) async fn secure_dialed(stream: TcpStream, address: &str, tls: Option<&LinkTls>) -> io::Result<Box<dyn Duplex>> {
     let Some(tls) = tls else { return Ok(Box::new(stream)) };
     let name =
         server_name(address).ok_or_else(|| io::Error::new(io::ErrorKind::InvalidInput, "the host is not a valid TLS server name"))?;
@@ -99,7 +99,7 @@ pub async fn secure_dialed(stream: TcpStream, address: &str, tls: Option<&LinkTl
 ///
 /// # Errors
 /// The peer does not use TLS, or its certificate is not accepted.
-pub async fn secure_accepted(stream: TcpStream, tls: Option<&LinkTls>) -> io::Result<Box<dyn Duplex>> {
+pub(crate) async fn secure_accepted(stream: TcpStream, tls: Option<&LinkTls>) -> io::Result<Box<dyn Duplex>> {
     let Some(tls) = tls else { return Ok(Box::new(stream)) };
     let stream = TlsAcceptor::from(tls.server()).accept(stream).await?;
     Ok(Box::new(TlsStream::from(stream)))

@@ -21,7 +21,7 @@ use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::EdgeId;
 
 /// A member whose links are not listening yet.
-pub struct Starting {
+pub(crate) struct Starting {
     pub secret: LinkSecret,
     pub tls: Option<LinkTls>,
     pub cluster_id: String,
@@ -33,7 +33,7 @@ pub struct Starting {
 
 /// Handle of the startup listener. Call [`StartupListener::end`] once the links listen. Dropping it also stops the
 /// listener, after a short delay.
-pub struct StartupListener {
+pub(crate) struct StartupListener {
     end: oneshot::Sender<()>,
     task: JoinHandle<()>,
 }

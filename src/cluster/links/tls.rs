@@ -69,7 +69,7 @@ impl LinkTls {
     ///
     /// # Errors
     /// [`LinkTlsError`]. The previous configuration stays in use.
-    pub fn read_again(&self) -> Result<(), LinkTlsError> {
+    pub(crate) fn read_again(&self) -> Result<(), LinkTlsError> {
         self.current.store(Arc::new(Configs::read(&self.files)?));
         Ok(())
     }

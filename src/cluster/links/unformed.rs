@@ -27,7 +27,7 @@ pub(super) const SETTINGS_REQUEST: &[u8] = b"settings";
 const REQUESTS_MAX: usize = 2;
 
 /// A node that belongs to no cluster.
-pub struct Unformed {
+pub(crate) struct Unformed {
     pub secret: LinkSecret,
     pub tls: Option<LinkTls>,
     /// Identifies this process.

@@ -59,7 +59,7 @@ impl Window {
     }
 
     /// Returns the maximum size of the next fragment, or `None` while the window is full.
-    pub fn next_fragment_bytes(&mut self, now: Instant) -> Option<usize> {
+    pub(crate) fn next_fragment_bytes(&mut self, now: Instant) -> Option<usize> {
         if self.busy_at.take_if(|at| now.saturating_duration_since(*at) > IDLE_AFTER).is_some() {
             self.limit_bytes = INITIAL_BYTES;
         }
@@ -68,7 +68,7 @@ impl Window {
     }
 
     /// Counts a fragment. Returns the ID of a mark if one must follow it.
-    pub fn record_sent(&mut self, bytes: usize, now: Instant) -> Option<u64> {
+    pub(crate) fn record_sent(&mut self, bytes: usize, now: Instant) -> Option<u64> {
         self.sent_bytes += bytes as u64;
         let in_flight_bytes = self.sent_bytes - self.acked_bytes;
         if in_flight_bytes > INITIAL_BYTES {
@@ -83,7 +83,7 @@ impl Window {
     }
 
     /// Records the acknowledgement of a mark and all earlier ones, and adapts the limit.
-    pub fn record_ack(&mut self, id: u64, now: Instant) {
+    pub(crate) fn record_ack(&mut self, id: u64, now: Instant) {
         let count = self.marks.partition_point(|mark| mark.sent_bytes <= id);
         let Some(mark) = self.marks.drain(..count).next_back() else { return };
         self.acked_bytes = mark.sent_bytes;

@@ -46,7 +46,7 @@ impl Addresses {
     }
 
     /// Sends the known addresses to each linked node, initially and after every change, until dropped.
-    pub async fn announce(self: Arc<Self>) {
+    pub(crate) async fn announce(self: Arc<Self>) {
         let mut last_sent: BTreeMap<NodeId, (u64, AddressMap)> = BTreeMap::new();
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
@@ -66,7 +66,7 @@ impl Addresses {
 }
 
 /// Announces the new address of any linked member whose recorded address stays out of date. Runs until dropped.
-pub async fn announce_moved_members(membership: Arc<Membership>) {
+pub(crate) async fn announce_moved_members(membership: Arc<Membership>) {
     let directory = &membership.parts.directory;
     let mut before = Vec::new();
     loop {

@@ -5,9 +5,9 @@
 //! the leftovers.
 
 pub(super) mod decide;
-pub mod wipe;
-pub mod wire;
-pub mod addresses;
+pub(crate) mod wipe;
+pub(crate) mod wire;
+pub(crate) mod addresses;
 pub(super) mod metric_series;
 mod profile;
 
@@ -79,7 +79,7 @@ impl Membership {
     /// Watches this node's status, which [`Membership::follow`] updates. A draining node uses it to close its
     /// connections.
     #[must_use]
-    pub fn standing(&self) -> watch::Receiver<Option<MemberStatus>> {
+    pub(crate) fn standing(&self) -> watch::Receiver<Option<MemberStatus>> {
         self.standing.subscribe()
     }
 
@@ -118,7 +118,7 @@ impl Membership {
     ///
     /// # Errors
     /// [`MetaRejection`]. Retrying does not help, and the node must not run.
-    pub async fn announce(&self, introduction: Introduction, settings: Settings) -> Result<(), MetaRejection> {
+    pub(crate) async fn announce(&self, introduction: Introduction, settings: Settings) -> Result<(), MetaRejection> {
         let node = self.parts.directory.node();
         let reply = self.request_until_decided(Request::Announce { node, introduction, settings }).await?;
         if let Reply::Announced { changed: Some(difference) } = reply {
@@ -251,7 +251,7 @@ fn to_result(decision: Decision) -> Result<(), MembershipError> {
 }
 
 /// Exposes [`Membership`] to peers. Non-members may only ask to join.
-pub struct ServeMembership {
+pub(crate) struct ServeMembership {
     membership: Arc<Membership>,
     caller_kind: CallerKind,
 }

@@ -15,7 +15,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 impl Membership {
     /// Reports the profile before the node announces itself, so that its first placement is already right. It waits until
     /// the cluster has recorded the profile, because an edge node would otherwise get replicas.
-    pub async fn report_profile(&self, profile: &NodeProfile) {
+    pub(crate) async fn report_profile(&self, profile: &NodeProfile) {
         if *profile == NodeProfile::default() {
             return;
         }
@@ -25,7 +25,7 @@ impl Membership {
     }
 
     /// Corrects this node's recorded zone whenever it differs from the configured one. Runs until dropped.
-    pub async fn keep_profile(self: Arc<Self>, profile: NodeProfile) {
+    pub(crate) async fn keep_profile(self: Arc<Self>, profile: NodeProfile) {
         let directory = &self.parts.directory;
         let (me, mut states) = (directory.node(), directory.meta().watch());
         let mut has_warned_of_role = false;

@@ -28,7 +28,7 @@ pub trait Replicas: Send + Sync {
 }
 
 /// Wipes unused replicas until dropped.
-pub async fn wipe_leftovers(directory: Arc<Directory>, replicas: Arc<dyn Replicas>) {
+pub(crate) async fn wipe_leftovers(directory: Arc<Directory>, replicas: Arc<dyn Replicas>) {
     let mut before = BTreeMap::new();
     loop {
         before = wipe_if_found_twice(&directory, replicas.as_ref(), &before).await;

@@ -16,7 +16,7 @@ const SETTINGS_MAX: usize = 256;
 
 /// A request to become a member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct JoinRequest {
+pub(crate) struct JoinRequest {
     pub introduction: Introduction,
     pub settings: Settings,
 }
@@ -75,19 +75,19 @@ impl JoinRequest {
 
 /// Encodes the join response of a node that has no cluster yet.
 #[must_use]
-pub fn encode_retry_later() -> Bytes {
+pub(crate) fn encode_retry_later() -> Bytes {
     format::encode(&JoinResponse::NotNow)
 }
 
 /// Encodes the settings that a bootstrap node sends to its peers.
 #[must_use]
-pub fn encode_bootstrap_settings(settings: &Settings) -> Bytes {
+pub(crate) fn encode_bootstrap_settings(settings: &Settings) -> Bytes {
     format::encode(settings)
 }
 
 /// Decodes a bootstrap node's settings. Returns `None` if it sent none.
 #[must_use]
-pub fn decode_bootstrap_settings(body: &[u8]) -> Option<Settings> {
+pub(crate) fn decode_bootstrap_settings(body: &[u8]) -> Option<Settings> {
     format::decode(body).ok()
 }
 
@@ -95,7 +95,7 @@ pub fn decode_bootstrap_settings(body: &[u8]) -> Option<Settings> {
 ///
 /// # Errors
 /// [`JoinError`].
-pub fn decode_join_response(body: &[u8]) -> Result<Welcome, JoinError> {
+pub(crate) fn decode_join_response(body: &[u8]) -> Result<Welcome, JoinError> {
     match format::decode(body)? {
         JoinResponse::Welcome(welcome) => Ok(welcome),
         JoinResponse::Refused(rejection) => Err(rejection.into()),

@@ -4,20 +4,20 @@
 //! applies them. The result must be the same everywhere, so this module uses no clock, randomness or unordered maps.
 
 pub(super) mod apply;
-pub mod command;
-pub mod group;
+pub(crate) mod command;
+pub(crate) mod group;
 mod profile;
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::profile::NodeProfile;
+pub(crate) use self::profile::NodeProfile;
 use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::{EdgeId, ShardId};
 
 /// Maximum number of members, not counting removed nodes.
-pub const NODES_MAX: usize = 128;
+pub(crate) const NODES_MAX: usize = 128;
 /// Maximum number of tombstones. An issued ID without an entry also counts as removed.
 pub(super) const TOMBSTONES_MAX: usize = 1_024;
 
@@ -108,7 +108,7 @@ pub struct Difference {
 impl Settings {
     /// Returns the first difference among the settings that are fixed at bootstrap.
     #[must_use]
-    pub fn fixed_difference(&self, theirs: &Settings) -> Option<Difference> {
+    pub(crate) fn fixed_difference(&self, theirs: &Settings) -> Option<Difference> {
         let fixed = [
             ("cluster.shards", self.shards.to_string(), theirs.shards.to_string()),
             ("cluster.lease", format!("{}ms", self.lease_ms), format!("{}ms", theirs.lease_ms)),
@@ -141,12 +141,12 @@ impl MetaState {
     }
 
     /// Returns the members that may hold replicas, which are all except edge nodes.
-    pub fn storage_nodes(&self) -> impl Iterator<Item = (NodeId, &Member)> {
+    pub(crate) fn storage_nodes(&self) -> impl Iterator<Item = (NodeId, &Member)> {
         self.members().filter(|(node, _)| !self.profile(*node).is_edge)
     }
 
     #[must_use]
-    pub fn profile(&self, node: NodeId) -> &NodeProfile {
+    pub(crate) fn profile(&self, node: NodeId) -> &NodeProfile {
         static DEFAULT: NodeProfile = NodeProfile { zone: None, is_edge: false };
         self.profiles.get(&node).unwrap_or(&DEFAULT)
     }
@@ -169,13 +169,13 @@ impl MetaState {
 
     /// Returns a node's status, or `None` if it is unknown.
     #[must_use]
-    pub fn standing(&self, node: NodeId) -> Option<MemberStatus> {
+    pub(crate) fn standing(&self, node: NodeId) -> Option<MemberStatus> {
         self.nodes.get(&node).map(|member| member.standing)
     }
 
     /// Whether a node is still a target voter of any shard or of the metadata group.
     #[must_use]
-    pub fn is_placed(&self, node: NodeId) -> bool {
+    pub(crate) fn is_placed(&self, node: NodeId) -> bool {
         self.meta_voters.contains(&node) || self.placement.values().any(|placed| placed.voters.contains(&node))
     }
 }

@@ -8,7 +8,7 @@ use crate::ledger::model::reply::Confirm;
 
 /// The deliveries that a client holds.
 #[derive(Debug, Default)]
-pub struct HeldDeliveries {
+pub(crate) struct HeldDeliveries {
     /// Invariant: keys are unique. The ledger limits the length to `max_in_flight` plus the hello's `open` list.
     held: Vec<HeldDelivery>,
     pub window: Option<WindowId>,

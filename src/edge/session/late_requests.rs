@@ -11,19 +11,19 @@ use crate::owner::limits::Limits;
 impl Session {
     /// Whether the connection ended because the user was merged into another ID.
     #[must_use]
-    pub fn is_led_on(&self) -> bool {
+    pub(crate) fn is_led_on(&self) -> bool {
         self.stage == Stage::Merged
     }
 
     /// Whether late requests remain to be forwarded.
     #[must_use]
-    pub fn has_late(&self) -> bool {
+    pub(crate) fn has_late(&self) -> bool {
         self.is_led_on() && self.pending.oldest().is_some()
     }
 
     /// Removes request `done`, and returns the next late request and its number without removing it. Requests that no
     /// owner accepts within a lease are dropped.
-    pub fn next_late(&mut self, done: Option<u64>, now: Instant, limits: &Limits) -> Option<(u64, Command)> {
+    pub(crate) fn next_late(&mut self, done: Option<u64>, now: Instant, limits: &Limits) -> Option<(u64, Command)> {
         if let Some(number) = done {
             self.pending.answered(number);
         }

@@ -25,7 +25,7 @@ const LEASE_POLL: Duration = Duration::from_millis(200);
 
 /// The state of the session's shard at one moment.
 #[derive(Clone, Copy, Debug)]
-pub struct ShardObservation<'a> {
+pub(crate) struct ShardObservation<'a> {
     pub owner: Option<Owner>,
     /// The remaining lease under the last owner that accepted the session, even if that owner is gone.
     pub lease_left: Duration,
@@ -41,7 +41,7 @@ impl ShardObservation<'_> {
 
 impl Session {
     /// Handles timeouts and owner changes. Returns an attach to send, if one is due.
-    pub fn maintain(&mut self, observed: &ShardObservation<'_>, output: &mut Output) -> Option<(Owner, ToOwner)> {
+    pub(crate) fn maintain(&mut self, observed: &ShardObservation<'_>, output: &mut Output) -> Option<(Owner, ToOwner)> {
         if self.is_closed() {
             return None;
         }
@@ -89,7 +89,7 @@ impl Session {
     /// Whether the session still has to re-attach to `owner`, and loses nothing by waiting: it has no hello, request or
     /// lease outstanding.
     #[must_use]
-    pub fn may_queue_to_reattach(&self, owner: Owner) -> bool {
+    pub(crate) fn may_queue_to_reattach(&self, owner: Owner) -> bool {
         let is_idle = self.hello.is_none() && self.pending.oldest().is_none() && !self.held.is_holding();
         is_idle
             && self.accepting_owner != Some(owner)
@@ -98,30 +98,30 @@ impl Session {
 
     /// Whether an attach awaits its response.
     #[must_use]
-    pub fn is_attaching(&self) -> bool {
+    pub(crate) fn is_attaching(&self) -> bool {
         matches!(self.stage, Stage::Attaching { .. })
     }
 
     /// Whether the client holds deliveries, so that its lease matters.
     #[must_use]
-    pub fn is_on_lease(&self) -> bool {
+    pub(crate) fn is_on_lease(&self) -> bool {
         self.held.is_holding()
     }
 
     /// Returns the last owner that accepted an attach.
     #[must_use]
-    pub fn vouched(&self) -> Option<Owner> {
+    pub(crate) fn vouched(&self) -> Option<Owner> {
         self.accepting_owner
     }
 
     /// Detaches from the owner. The session attaches to the next owner immediately.
-    pub fn drift(&mut self, now: Instant) {
+    pub(crate) fn drift(&mut self, now: Instant) {
         self.is_ownerless = true;
         self.stage = Stage::Detached { retry_at: now };
     }
 
     /// Detaches from an owner that cannot serve the session now, and retries after a jittered backoff.
-    pub fn back_off(&mut self, now: Instant) {
+    pub(crate) fn back_off(&mut self, now: Instant) {
         let max_ms = backoff::exponential(RETRY_FIRST, RETRY_MAX, self.tries).as_millis() as u64;
         let jitter = xxh3_64(format!("{} {}", self.connection, self.attempt).as_bytes());
         let wait_ms = max_ms / 2 + jitter % (max_ms / 2);

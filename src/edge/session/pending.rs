@@ -115,7 +115,7 @@ impl Pending {
 
     /// Raises the steps in a re-attach to include pending acks. Those acks are applied first and get their own
     /// confirms, so the ledger must not report them as another device's progress.
-    pub fn count_in(&self, mut report: Attach) -> Attach {
+    pub(crate) fn count_in(&self, mut report: Attach) -> Attach {
         let Greeting::Again { steps, .. } = &mut report.greeting else { return report };
         for (key, step) in report.open.iter().zip(steps) {
             let pending_steps = self.requests.iter().filter_map(|request| match &request.message {

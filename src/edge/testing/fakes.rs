@@ -18,7 +18,7 @@ use crate::ledger::{Applied, Command};
 use crate::util::clock;
 
 /// Returns the fake ledger's result for a command, or `None` to hold the command.
-pub type Script = Box<dyn FnMut(&Command) -> Option<Result<Applied, ProposeError>> + Send>;
+pub(crate) type Script = Box<dyn FnMut(&Command) -> Option<Result<Applied, ProposeError>> + Send>;
 
 /// Records commands and responds according to a script.
 pub struct FakeLedger {
@@ -40,7 +40,7 @@ impl FakeLedger {
         Arc::new(FakeLedger { state, readable: Arc::default() })
     }
 
-    pub fn accepting_all() -> Arc<FakeLedger> {
+    pub(crate) fn accepting_all() -> Arc<FakeLedger> {
         FakeLedger::new(|command| Some(Ok(success(command))))
     }
 
@@ -64,7 +64,7 @@ impl FakeLedger {
         command
     }
 
-    pub fn held_count(&self) -> usize {
+    pub(crate) fn held_count(&self) -> usize {
         self.state().held.len()
     }
 }
@@ -94,7 +94,7 @@ impl Propose for FakeLedger {
 }
 
 /// Returns a plausible successful result.
-pub fn success(command: &Command) -> Applied {
+pub(crate) fn success(command: &Command) -> Applied {
     let confirmed =
         |ack: &Ack| AckReply::Confirm(confirm(&ack.id, ack.window, if ack.is_dismiss { State::Dismissed } else { State::InProgress }));
     let reply = match command {
@@ -109,7 +109,7 @@ pub fn success(command: &Command) -> Applied {
 }
 
 /// Like [`success`], with effects.
-pub fn success_with(command: &Command, effects: Vec<Effect>) -> Applied {
+pub(crate) fn success_with(command: &Command, effects: Vec<Effect>) -> Applied {
     Applied { effects, ..success(command) }
 }
 
@@ -121,7 +121,7 @@ pub fn confirm(id: &EngagementId, window: WindowId, state: State) -> Confirm {
     Confirm { id: id.clone(), window, step: 1, steps: 3, state, yours: true, at: LedgerTime(7), stored: None }
 }
 
-pub fn user(name: &str) -> UserId {
+pub(crate) fn user(name: &str) -> UserId {
     UserId::parse(name).unwrap()
 }
 
@@ -141,11 +141,11 @@ pub fn connection(number: u64) -> ConnectionId {
     ConnectionId { edge: EdgeId(1), number }
 }
 
-pub fn attach(name: &str, number: u64) -> Attach {
+pub(crate) fn attach(name: &str, number: u64) -> Attach {
     Attach::new(device(name), connection(number))
 }
 
-pub fn ack(name: &str) -> Ack {
+pub(crate) fn ack(name: &str) -> Ack {
     Ack::new(engagement(name), window("w1"), 1, None)
 }
 
@@ -180,7 +180,7 @@ pub fn offer(name: &str, scope: Scope, payload_bytes: usize) -> Action {
 }
 
 /// Waits until a condition holds. Fails after 30 seconds.
-pub async fn until(what: &str, mut condition: impl FnMut() -> bool) {
+pub(crate) async fn until(what: &str, mut condition: impl FnMut() -> bool) {
     let deadline = clock::monotonic() + Duration::from_secs(30);
     while !condition() {
         assert!(clock::monotonic() < deadline, "timed out waiting until {what}");

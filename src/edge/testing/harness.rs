@@ -30,10 +30,10 @@ use crate::protocol::rejection::Rejection;
 use crate::protocol::token::Access;
 
 /// The local node.
-pub const ME: NodeId = NodeId(1);
-pub const OTHER: NodeId = NodeId(2);
+pub(crate) const ME: NodeId = NodeId(1);
+pub(crate) const OTHER: NodeId = NodeId(2);
 /// The only shard.
-pub const SHARD: ShardId = ShardId(0);
+pub(crate) const SHARD: ShardId = ShardId(0);
 
 /// Shard ownership controlled by the test.
 pub struct FakeOwners {
@@ -65,23 +65,23 @@ impl FakeOwners {
     }
 
     /// Sets the remaining time of every lease.
-    pub fn set_lease_left(&self, lease_left: Duration) {
+    pub(crate) fn set_lease_left(&self, lease_left: Duration) {
         *self.lease_left.lock().unwrap() = lease_left;
     }
 
     /// Sets the transit delay reported for later messages.
-    pub fn set_delay(&self, delay: Millis) {
+    pub(crate) fn set_delay(&self, delay: Millis) {
         *self.delay.lock().unwrap() = delay;
     }
 
     /// Invalidates earlier terms.
-    pub fn valid_from(&self, term: u64) {
+    pub(crate) fn valid_from(&self, term: u64) {
         *self.valid_from.lock().unwrap() = term;
     }
 }
 
 /// Returns an owner on link 0.
-pub fn owner(node: NodeId, term: u64) -> Owner {
+pub(crate) fn owner(node: NodeId, term: u64) -> Owner {
     Owner { node, term, link: 0 }
 }
 
@@ -145,15 +145,15 @@ impl FakePeers {
     }
 
     /// Like [`FakePeers::take`], with send times.
-    pub fn take_as_sent(&self) -> Vec<(NodeId, SessionMessage)> {
+    pub(crate) fn take_as_sent(&self) -> Vec<(NodeId, SessionMessage)> {
         std::mem::take(&mut *self.sent.lock().unwrap())
     }
 
-    pub fn go_down(&self) {
+    pub(crate) fn go_down(&self) {
         self.is_down.store(true, SeqCst);
     }
 
-    pub fn come_up(&self) {
+    pub(crate) fn come_up(&self) {
         self.is_down.store(false, SeqCst);
     }
 }
@@ -209,7 +209,7 @@ impl TestNode {
         attach: Attach,
         refused: Vec<(usize, Rejection)>,
     ) -> (Arc<FakeOutbox>, Arc<SessionHandle>) {
-        let handle = self.sessions.open(outbox.clone(), admitted(attach, refused));
+        let handle = self.sessions.open(outbox.clone(), admitted(attach, refused), None);
         (outbox, handle)
     }
 }
@@ -229,7 +229,7 @@ pub fn registry(ledger: Arc<FakeLedger>, owners: Arc<FakeOwners>, limits: Limits
 }
 
 /// Builds an admitted hello of user `u1`.
-pub fn admitted(attach: Attach, refused: Vec<(usize, Rejection)>) -> Admitted {
+pub(crate) fn admitted(attach: Attach, refused: Vec<(usize, Rejection)>) -> Admitted {
     let references = vec![None; attach.acks.len() + refused.len()];
     Admitted {
         user: user("u1"),
@@ -255,7 +255,7 @@ impl FakeOutbox {
         Arc::default()
     }
 
-    pub fn full_after(frames: usize) -> Arc<FakeOutbox> {
+    pub(crate) fn full_after(frames: usize) -> Arc<FakeOutbox> {
         Arc::new(FakeOutbox { frames_max: Some(frames), ..FakeOutbox::default() })
     }
 
@@ -270,17 +270,17 @@ impl FakeOutbox {
         self.messages().iter().map(|message| message["type"].as_str().unwrap().to_owned()).collect()
     }
 
-    pub fn frame_count(&self) -> usize {
+    pub(crate) fn frame_count(&self) -> usize {
         self.frames.lock().unwrap().len()
     }
 
     /// Returns the close code, once closed.
-    pub fn close_code(&self) -> Option<u16> {
+    pub(crate) fn close_code(&self) -> Option<u16> {
         self.endings.lock().unwrap().first().map(|ending| ending.close)
     }
 
     /// Returns the final message sent with the close.
-    pub fn final_message(&self) -> Value {
+    pub(crate) fn final_message(&self) -> Value {
         let last = self.endings.lock().unwrap().first().and_then(|ending| ending.last.clone());
         last.map_or(Value::Null, |last| serde_json::from_str(&last.into_text()).unwrap())
     }

@@ -1,5 +1,5 @@
 //! Test support for the edge and the owner. [`fakes`] has a scripted ledger and sample values. [`harness`] builds a
 //! node around them.
 
-pub mod fakes;
-pub mod harness;
+pub(crate) mod fakes;
+pub(crate) mod harness;

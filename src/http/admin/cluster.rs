@@ -67,19 +67,19 @@ impl Cluster {
 
     /// Serves cuts, and shares the limit on concurrent exports with scheduled backups.
     #[must_use]
-    pub fn with_exports(self, cuts: Arc<dyn Cuts>, backups: Arc<Semaphore>) -> Cluster {
+    pub(crate) fn with_exports(self, cuts: Arc<dyn Cuts>, backups: Arc<Semaphore>) -> Cluster {
         Cluster { cuts: Some(cuts), backups, ..self }
     }
 
     /// Sets the URL scheme used in redirects to other nodes.
     #[must_use]
-    pub fn with_scheme(self, scheme: &'static str) -> Cluster {
+    pub(crate) fn with_scheme(self, scheme: &'static str) -> Cluster {
         Cluster { scheme, ..self }
     }
 
     /// Sets the warning about this node's configuration.
     #[must_use]
-    pub fn with_advice(self, advice: Option<String>) -> Cluster {
+    pub(crate) fn with_advice(self, advice: Option<String>) -> Cluster {
         Cluster { advice: advice.into_iter().collect(), ..self }
     }
 
@@ -105,7 +105,7 @@ impl Cluster {
 /// The nodes and shards of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 #[schema(as = ClusterAnswer)]
-pub struct ClusterBody {
+pub(crate) struct ClusterBody {
     pub cluster_id: String,
     pub health: HealthBody,
     pub nodes: Vec<NodeBody>,
@@ -122,7 +122,7 @@ pub struct ClusterBody {
 /// The verdict on a cluster. Nodes that reach each other agree on it, even without a quorum.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 #[schema(as = HealthAnswer)]
-pub struct HealthBody {
+pub(crate) struct HealthBody {
     #[schema(schema_with = enums::health_state)]
     pub state: HealthState,
     /// Empty if the cluster is healthy.
@@ -132,7 +132,7 @@ pub struct HealthBody {
 /// A reason why a cluster is not healthy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 #[schema(as = HealthProblemAnswer)]
-pub struct HealthProblemBody {
+pub(crate) struct HealthProblemBody {
     /// A stable identifier, such as `too_few_replicas` or `disk_stalled`. Later versions may add codes.
     pub code: String,
     /// A human-readable description.
@@ -142,7 +142,7 @@ pub struct HealthProblemBody {
 /// A node of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 #[schema(as = NodeAnswer)]
-pub struct NodeBody {
+pub(crate) struct NodeBody {
     pub name: String,
     pub id: u64,
     /// Address for publishers and clients.
@@ -171,7 +171,7 @@ pub struct NodeBody {
 /// A zone, and what its loss would stop. Nodes that are already unreachable count as lost.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 #[schema(as = ZoneAnswer)]
-pub struct ZoneBody {
+pub(crate) struct ZoneBody {
     pub name: String,
     /// Names of the nodes in the zone.
     pub nodes: Vec<String>,
@@ -184,7 +184,7 @@ pub struct ZoneBody {
 /// A shard of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 #[schema(as = ShardAnswer)]
-pub struct ShardBody {
+pub(crate) struct ShardBody {
     pub shard: u16,
     /// Name of the leader, or `null` if there is none.
     pub leader: Option<String>,
@@ -200,7 +200,7 @@ pub struct ShardBody {
 /// A membership change that has started.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 #[schema(as = ChangeAnswer)]
-pub struct ChangeBody {
+pub(crate) struct ChangeBody {
     pub name: String,
     /// The node's new state. Use `GET /v1/cluster` to follow the progress.
     #[schema(schema_with = enums::node_state)]
@@ -235,7 +235,7 @@ pub async fn cluster(cluster: web::Data<Cluster>) -> HttpResponse {
         (status = 409, description = "`last_node` or `loses_majority`: the cluster cannot operate without this node."),
     ),
 )]
-pub async fn drain(cluster: web::Data<Cluster>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn drain(cluster: web::Data<Cluster>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let name = input::node(&request)?;
     cluster.change(&name, NodeState::Draining, Run::read(&request)?, cluster.members.drain(&name)).await
 }
@@ -254,7 +254,7 @@ pub async fn drain(cluster: web::Data<Cluster>, request: HttpRequest) -> Result<
         (status = 409, description = "`not_drained`: the node is alive and must be drained first. `last_node` or `loses_majority`: the cluster cannot operate without this node."),
     ),
 )]
-pub async fn remove(cluster: web::Data<Cluster>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn remove(cluster: web::Data<Cluster>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let name = input::node(&request)?;
     cluster.change(&name, NodeState::Leaving, Run::read(&request)?, cluster.members.remove(&name)).await
 }

@@ -20,7 +20,7 @@ use crate::http::problem::{self, Problem};
 use crate::http::request::input::{self, Query};
 
 /// State of the health routes.
-pub struct Health {
+pub(crate) struct Health {
     read: Arc<dyn Read>,
     members: Arc<dyn Members>,
     data_dir: Option<PathBuf>,
@@ -67,7 +67,7 @@ impl Health {
 
 /// How many shards must have an owner for a node to be ready.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NeededShards {
+pub(crate) enum NeededShards {
     All,
     /// For load balancers. If one leaderless shard took every node out of rotation, the healthy shards would become
     /// unreachable too.

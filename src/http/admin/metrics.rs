@@ -23,7 +23,7 @@ use crate::http::state::Api;
 /// Metrics of all nodes.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 #[schema(as = FiguresAnswer)]
-pub struct FiguresBody {
+pub(crate) struct FiguresBody {
     /// Name of the responding node.
     pub node: String,
     /// Upper bounds of the buckets of all histograms, in seconds.
@@ -38,7 +38,7 @@ pub struct FiguresBody {
 /// A cluster member and its metrics.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 #[schema(as = MemberAnswer)]
-pub struct MemberBody {
+pub(crate) struct MemberBody {
     pub name: String,
     pub id: u64,
     /// Estimated offset of the member's clock from the responding node's clock in milliseconds, positive if it is
@@ -51,7 +51,7 @@ pub struct MemberBody {
 /// Metrics of one node. Counters start at zero when the process starts.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 #[schema(as = NodeFiguresAnswer)]
-pub struct NodeFiguresBody {
+pub(crate) struct NodeFiguresBody {
     /// The node's wall clock, in milliseconds since the Unix epoch.
     pub at: u64,
     /// Process uptime in milliseconds, from the monotonic clock. Use it as the time base for rates. A decrease means
@@ -77,7 +77,7 @@ pub struct NodeFiguresBody {
 /// Event counters.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 #[schema(as = CountsAnswer)]
-pub struct CountsBody {
+pub(crate) struct CountsBody {
     /// Publishes, by response status.
     pub publishes: BTreeMap<String, u64>,
     /// Acks and dismisses, by result: `confirm` or an error code.
@@ -101,7 +101,7 @@ pub struct CountsBody {
 /// without samples is empty.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 #[schema(as = TimesAnswer)]
-pub struct TimesBody {
+pub(crate) struct TimesBody {
     /// Time from receiving a publish to committing it.
     pub publish: Vec<u64>,
     /// Time from receiving an ack to confirming it.
@@ -115,7 +115,7 @@ pub struct TimesBody {
 /// The link to one other node.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 #[schema(as = LinkAnswer)]
-pub struct LinkBody {
+pub(crate) struct LinkBody {
     pub node: String,
     pub up: bool,
     /// Number of times the link was established. All but the first are reconnects.
@@ -132,7 +132,7 @@ pub struct LinkBody {
 /// Metrics of a shard, reported by its owner.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 #[schema(as = OwnedAnswer)]
-pub struct OwnedBody {
+pub(crate) struct OwnedBody {
     pub shard: u16,
     /// Milliseconds since a quorum last acknowledged the owner.
     pub quorum_age_ms: u64,
@@ -148,7 +148,7 @@ pub struct OwnedBody {
 /// Space on the disk that holds the data directory.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 #[schema(as = DiskAnswer)]
-pub struct DiskBody {
+pub(crate) struct DiskBody {
     pub free_bytes: u64,
     pub all_bytes: u64,
 }
@@ -156,7 +156,7 @@ pub struct DiskBody {
 /// Limits to compare the metrics against.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 #[schema(as = BoundsAnswer)]
-pub struct BoundsBody {
+pub(crate) struct BoundsBody {
     /// `cluster.replication`.
     pub replication: u16,
     /// `limits.connections`, or fewer if the open file limit is lower.
@@ -176,7 +176,7 @@ pub struct BoundsBody {
     get, path = "/v1/cluster/figures", tag = "cluster", operation_id = "figures",
     responses((status = 200, description = "All members. `figures` is `null` for members that did not respond.", body = FiguresBody)),
 )]
-pub async fn figures(api: web::Data<Api>, cluster: web::Data<Cluster>) -> Result<HttpResponse, Problem> {
+pub(crate) async fn figures(api: web::Data<Api>, cluster: web::Data<Cluster>) -> Result<HttpResponse, Problem> {
     let busy = |_| Problem::new(Code::RateLimited, "too many concurrent metrics requests; hint: try again in a second");
     let _permit = Arc::clone(&cluster.metrics_requests).try_acquire_owned().map_err(busy)?;
     let body = to_body(cluster.figures.me(), cluster.figures.of_all().await, api.read.shard_count());

@@ -16,7 +16,7 @@ use crate::http::problem::Problem;
 /// The replicas of one node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 #[schema(as = ReplicasAnswer)]
-pub struct ReplicasBody {
+pub(crate) struct ReplicasBody {
     /// Name of the responding node. Only its own replicas are listed.
     pub node: String,
     pub replicas: Vec<ReplicaBody>,
@@ -25,7 +25,7 @@ pub struct ReplicasBody {
 /// A shard replica.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 #[schema(as = ReplicaAnswer)]
-pub struct ReplicaBody {
+pub(crate) struct ReplicaBody {
     pub shard: u16,
     /// Index of the last applied log entry.
     pub applied_index: u64,

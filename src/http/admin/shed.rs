@@ -14,7 +14,7 @@ use crate::http::spec::openapi::schemas;
 /// The result of shedding connections.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 #[schema(as = ShedAnswer)]
-pub struct ShedBody {
+pub(crate) struct ShedBody {
     pub name: String,
     /// Number of clients that were asked to reconnect. Less than `count` if the node has fewer connections.
     pub closed: u64,
@@ -33,7 +33,7 @@ pub struct ShedBody {
         (status = 503, description = "`unavailable`: the node is unreachable, or did not respond in time. After a timeout, it may have closed the connections."),
     ),
 )]
-pub async fn shed(nodes: web::Data<dyn Shed>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn shed(nodes: web::Data<dyn Shed>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let name = input::node(&request)?;
     let count = Query::read(&request, &["count"])?.number("count", 1..=SHED_COUNT_MAX)?;
     let count = count.ok_or_else(|| input::bad("count", "is required; hint: pass the number of connections to close"))?;

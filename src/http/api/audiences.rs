@@ -27,7 +27,7 @@ const LOOKUP_MAX_BYTES: usize = 4 * 1024 * 1024;
 
 /// The size of an audience.
 #[derive(Serialize, ToSchema)]
-pub struct AudienceEstimate {
+pub(crate) struct AudienceEstimate {
     /// The number of known users who match. With `percent`, the expected share of them.
     pub users: u64,
     /// The number of users that the cluster knows, without merged IDs and erased users.
@@ -40,7 +40,7 @@ pub struct AudienceEstimate {
 
 /// The attributes and token tags in use.
 #[derive(Serialize, ToSchema)]
-pub struct AttributesInUse {
+pub(crate) struct AttributesInUse {
     /// Sorted by name.
     pub attributes: Vec<AttributeInUse>,
     /// The number of users that the cluster knows, without merged IDs and erased users.
@@ -51,7 +51,7 @@ pub struct AttributesInUse {
 
 /// An attribute or token tag that at least one sampled user has.
 #[derive(Serialize, ToSchema)]
-pub struct AttributeInUse {
+pub(crate) struct AttributeInUse {
     pub name: String,
     #[schema(schema_with = enums::value_types)]
     pub types: BTreeSet<ValueType>,
@@ -68,7 +68,7 @@ pub struct AttributeInUse {
     request_body(content = schemas::EstimateRequest, example = json!({"audience": {"match": {"plan": "pro"}}, "percent": 10})),
     responses((status = 200, description = "The estimate. It warns about each name that no sampled user has.", body = AudienceEstimate)),
 )]
-pub async fn estimate(
+pub(crate) async fn estimate(
     api: web::Data<Api>,
     campaigns: web::Data<Campaigns>,
     request: HttpRequest,
@@ -83,7 +83,7 @@ pub async fn estimate(
 
 /// Some of the users in an audience.
 #[derive(Serialize, ToSchema)]
-pub struct AudienceUsers {
+pub(crate) struct AudienceUsers {
     #[schema(value_type = Vec<String>)]
     pub users: Vec<UserId>,
     /// The `after` of the next page, or `null` once all users are tested.
@@ -98,7 +98,7 @@ pub struct AudienceUsers {
     request_body(content = schemas::AudienceUsersRequest, example = json!({"audience": {"match": {"email": "ann@example.com"}}})),
     responses((status = 200, description = "The next users who match, in no particular order.", body = AudienceUsers)),
 )]
-pub async fn users(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
+pub(crate) async fn users(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let UsersRequest { audience, limit, after } = estimate::read_users(&read(&api, &request, payload).await?)?;
     let start = start_of(&api, after.as_deref())?;
     let (users, next) = audiences::members(api.read.as_ref(), &audience, start, limit).await?;
@@ -107,7 +107,7 @@ pub async fn users(api: web::Data<Api>, request: HttpRequest, payload: web::Payl
 
 /// The users that a lookup found.
 #[derive(Serialize, ToSchema)]
-pub struct LookupMatches {
+pub(crate) struct LookupMatches {
     pub matches: Vec<LookupMatch>,
     /// The `after` of the next page, or `null` once all users are scanned.
     #[schema(required = true)]
@@ -116,7 +116,7 @@ pub struct LookupMatches {
 
 /// A value as it was sent, and a user who has it.
 #[derive(Serialize, ToSchema)]
-pub struct LookupMatch {
+pub(crate) struct LookupMatch {
     pub value: String,
     #[schema(value_type = String)]
     pub user: UserId,
@@ -133,7 +133,7 @@ pub struct LookupMatch {
     request_body(content = schemas::LookupRequest, example = json!({"by": "email", "values": ["ann@example.com"]})),
     responses((status = 200, description = "The next matches, in no particular order.", body = LookupMatches)),
 )]
-pub async fn look_up(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
+pub(crate) async fn look_up(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let _permit = api.limits.lookups.enter()?;
     let body =
         body::read_json(&request, payload, BodyLimits { max_bytes: LOOKUP_MAX_BYTES, timeout: api.limits.bounds.body_timeout }).await?;

@@ -15,7 +15,7 @@ use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 
 /// A successful request that changed or exported something.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct AuditRecord {
+pub(crate) struct AuditRecord {
     /// When the request was recorded.
     pub at: u64,
     /// The name of the API key, truncated to 64 bytes.
@@ -40,7 +40,7 @@ impl From<AuditEntry> for AuditRecord {
 
 /// The newest entries of the audit log.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct AuditLog {
+pub(crate) struct AuditLog {
     pub entries: Vec<AuditRecord>,
 }
 
@@ -53,7 +53,7 @@ pub struct AuditLog {
     params(("limit" = Option<u64>, Query, description = "Maximum number of entries. Defaults to 10,000.", minimum = 1, maximum = 10000)),
     responses((status = 200, description = "The entries, newest first.", body = AuditLog)),
 )]
-pub async fn list(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn list(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let limit = Query::read(&request, &["limit"])?.number("limit", 1..=AUDIT_ENTRIES_MAX as u64)?;
     let limit = limit.and_then(|limit| usize::try_from(limit).ok()).unwrap_or(AUDIT_ENTRIES_MAX);
     let TargetingReply::Audit(entries) = api.read.targeting(AUDIT_SHARD, &TargetingQuery::Audit { limit }).await? else {

@@ -51,7 +51,7 @@ const PATCHES_IN_FLIGHT_MAX_BYTES: usize = 4 * 1024 * 1024;
 #[derive(ToSchema)]
 #[schema(rename_all = "camelCase")]
 #[expect(dead_code, reason = "only used to generate the document")]
-pub struct AnalyticsBatch {
+pub(crate) struct AnalyticsBatch {
     batch: Vec<AnalyticsMessage>,
     /// The API key, if the request has no `Authorization` header.
     write_key: Option<String>,
@@ -66,7 +66,7 @@ pub struct AnalyticsBatch {
 #[derive(ToSchema)]
 #[schema(rename_all = "camelCase")]
 #[expect(dead_code, reason = "only used to generate the document")]
-pub struct AnalyticsMessage {
+pub(crate) struct AnalyticsMessage {
     /// `track` is an event, `identify` sets attributes and `alias` merges two IDs. Other types are ignored.
     #[schema(rename = "type")]
     kind: String,
@@ -95,7 +95,7 @@ pub struct AnalyticsMessage {
 
 /// The result of a batch.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct BatchResult {
+pub(crate) struct BatchResult {
     /// Always `true`.
     pub success: bool,
     /// Number of messages that were processed, including events that no campaign names.
@@ -138,7 +138,7 @@ pub struct BatchError {
         (status = 415, description = "`unsupported_media_type`: the content encoding is not gzip."),
     ),
 )]
-pub async fn send(
+pub(crate) async fn send(
     api: web::Data<Api>,
     merges: web::Data<Merges>,
     request: HttpRequest,

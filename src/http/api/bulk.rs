@@ -51,7 +51,7 @@ const REPEATED_WARNING_BYTES: usize = 1024 * 1024;
     request_body(content = schemas::PublishMany),
     responses((status = 200, description = "One result per item, in order.", body = Results)),
 )]
-pub async fn publish_many(
+pub(crate) async fn publish_many(
     api: web::Data<Api>,
     caller: Caller,
     request: HttpRequest,
@@ -62,7 +62,7 @@ pub async fn publish_many(
     let bounds = &api.limits.bounds;
     let bound = body::BodyLimits { max_bytes: bounds.batch_max_bytes, timeout: bounds.body_timeout };
     let body = body::read_json(&request, payload, bound).await?;
-    let mut many = BulkPublish::read_with_schemes(&body, api.window_length, &api.link_schemes)?;
+    let mut many = BulkPublish::read(&body, api.window_length, &api.link_schemes)?;
     let faults = many.take_warnings();
     let publisher = &Publisher { api: &api, caller: &caller, run, span: span_of(&request) };
     let mut repeated = RepeatedPayloads::default();

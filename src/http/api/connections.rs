@@ -8,7 +8,7 @@ use crate::http::admin::cluster::Cluster;
 
 /// The number of connected devices.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct ConnectionCount {
+pub(crate) struct ConnectionCount {
     /// Client connections on all reachable nodes, as of each node's last report.
     pub connections: u64,
 }

@@ -140,7 +140,7 @@ pub struct Deliveries {
 /// A user's engagement: its newest delivery and its timeline.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = EngagementAnswer)]
-pub struct EngagementBody {
+pub(crate) struct EngagementBody {
     #[serde(flatten)]
     pub newest: DeliveryBody,
     /// All deliveries of the engagement, one per device or window. Present only if there can be several.
@@ -176,7 +176,7 @@ impl From<&Outcome> for Event {
 
 /// An entry in the outcome feed.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct OutcomeLine<'a> {
+pub(crate) struct OutcomeLine<'a> {
     /// Cursor to resume from. The part before the dot uniquely identifies this outcome.
     pub cursor: String,
     pub at: u64,

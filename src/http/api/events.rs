@@ -9,7 +9,7 @@ use crate::interfaces::events::{ClusterEvents, EventNames};
 
 /// The events that the nodes have received.
 #[derive(Serialize, ToSchema)]
-pub struct EventList {
+pub(crate) struct EventList {
     /// Sorted by name.
     pub events: Vec<ReceivedEvent>,
     /// The list has every name that was received after this time, unless a warning names a node.
@@ -22,7 +22,7 @@ pub struct EventList {
 
 /// An event name, and when it was last received.
 #[derive(Serialize, ToSchema)]
-pub struct ReceivedEvent {
+pub(crate) struct ReceivedEvent {
     pub name: String,
     pub last_at: u64,
 }
@@ -35,7 +35,7 @@ pub struct ReceivedEvent {
     get, path = "/v1/events", tag = "users", operation_id = "listEvents",
     responses((status = 200, description = "The names from all nodes.", body = EventList)),
 )]
-pub async fn list(nodes: web::Data<dyn ClusterEvents>, request: HttpRequest) -> HttpResponse {
+pub(crate) async fn list(nodes: web::Data<dyn ClusterEvents>, request: HttpRequest) -> HttpResponse {
     let (EventNames { last_at, since }, silent) = nodes.event_names().await;
     if !silent.is_empty() {
         warnings::warn(&request, vec![format!("these nodes are unreachable, so their events are missing: {}", silent.join(", "))]);

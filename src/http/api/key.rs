@@ -10,7 +10,7 @@ use crate::http::state::Api;
 
 /// The caller's API key.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct KeyInfo {
+pub(crate) struct KeyInfo {
     /// The key's name in the configuration, or the person's name after single sign-on.
     pub name: String,
     /// `read`, `editor`, `publish` or `admin`.
@@ -39,7 +39,7 @@ pub struct KeyInfo {
     get, path = "/v1/key", tag = "access", operation_id = "getKey",
     responses((status = 200, description = "The key that authenticated this request.", body = KeyInfo)),
 )]
-pub async fn get(api: web::Data<Api>, caller: Caller) -> HttpResponse {
+pub(crate) async fn get(api: web::Data<Api>, caller: Caller) -> HttpResponse {
     let info = KeyInfo {
         name: caller.name,
         role: caller.role.as_str(),

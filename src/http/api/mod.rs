@@ -3,21 +3,21 @@
 //! A handler parses the request, sends a ledger command or reads a view through [`Api`](super::state::Api), and builds
 //! the response. Start with [`publish`]. The doc comments of handlers and response types appear in `/openapi.json`.
 
-pub mod publish;
+pub(crate) mod publish;
 mod publish_warnings;
-pub mod bulk;
+pub(crate) mod bulk;
 pub(super) mod merge;
-pub mod users;
-pub mod user_search;
+pub(crate) mod users;
+pub(crate) mod user_search;
 pub(super) mod user_export;
 pub(super) mod engagement_history;
-pub mod responses;
-pub mod delivery_responses;
+pub(crate) mod responses;
+pub(crate) mod delivery_responses;
 pub(super) mod campaigns;
 pub(super) mod targeting;
 pub(super) mod picker;
 pub(super) mod audiences;
-pub mod outcomes;
+pub(crate) mod outcomes;
 pub(super) mod outcome_streams;
 pub(super) mod readers;
 pub(super) mod webhooks;

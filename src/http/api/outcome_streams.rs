@@ -23,7 +23,7 @@ use crate::http::export::table::{self, Cell};
 use crate::http::problem::Problem;
 
 /// `Cache-Control` for event streams. `no-transform` stops proxies from compressing, and thus buffering, the events.
-pub const EVENTS_CACHE: &str = "no-store, no-transform";
+pub(crate) const EVENTS_CACHE: &str = "no-store, no-transform";
 /// Longest idle time on an event stream. Proxies close idle connections, and only a write detects a dead reader.
 const KEEP_ALIVE: Duration = Duration::from_secs(15);
 /// Delay before retrying a failed read.

@@ -123,7 +123,7 @@ pub async fn outcomes(api: web::Data<Api>, request: HttpRequest) -> Result<HttpR
 
 /// A page of outcomes.
 #[derive(Clone, Debug, serde::Serialize, utoipa::ToSchema)]
-pub struct OutcomePage<'a> {
+pub(crate) struct OutcomePage<'a> {
     pub outcomes: Vec<OutcomeLine<'a>>,
     /// The cursor to resume from. Present even if the page is empty.
     pub cursor: String,
@@ -296,7 +296,7 @@ fn lines(page: &[(Cursor, Outcome)]) -> String {
 }
 
 /// Removes `Content-Encoding: identity`, which event streams set only to bypass the compression middleware.
-pub async fn without_identity<B>(request: ServiceRequest, next: Next<B>) -> Result<ServiceResponse<B>, actix_web::Error>
+pub(crate) async fn without_identity<B>(request: ServiceRequest, next: Next<B>) -> Result<ServiceResponse<B>, actix_web::Error>
 where
     B: MessageBody + 'static,
 {
@@ -309,6 +309,6 @@ where
 
 /// Encodes an outcome as a single line of JSON.
 #[must_use]
-pub fn json_line(cursor: &Cursor, outcome: &Outcome) -> String {
+pub(crate) fn json_line(cursor: &Cursor, outcome: &Outcome) -> String {
     json::line(&OutcomeLine::new(cursor.to_string(), outcome))
 }

@@ -59,7 +59,7 @@ pub async fn start(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResp
         (status = 404, description = "`not_found`: the user has no picker."),
     ),
 )]
-pub async fn get(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn get(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     match query(&api, &input::user(&request)?, TargetingQuery::Picker).await? {
         TargetingReply::Picker(picker) => respond(picker),
         _ => Err(ReadError.into()),

@@ -64,7 +64,7 @@ pub async fn publish(api: web::Data<Api>, caller: Caller, request: HttpRequest, 
     let bound = body::BodyLimits { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout };
     let body = body::read_json(&request, payload, bound).await?;
     let publisher = Publisher { api: &api, caller: &caller, run, span: span_of(&request) };
-    let publish = Publish::read_with_schemes(&body, api.window_length, &api.link_schemes);
+    let publish = Publish::read(&body, api.window_length, &api.link_schemes);
     let notice_warnings = publish.as_ref().map_or(Vec::new(), |publish| publish.notice_warnings(&api.link_schemes));
     let mut published = publisher.publish(publish.map(|publish| (user, publish))).await?;
     published.warnings.extend(notice_warnings.iter().map(ToString::to_string));

@@ -33,7 +33,7 @@ pub(crate) fn reader_name(text: &str) -> Result<ReaderName, String> {
 /// A named reader.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = ReaderAnswer)]
-pub struct ReaderBody {
+pub(crate) struct ReaderBody {
     pub name: String,
     /// The reader's position. In a list, only the part after the dot is significant. The part before it can differ from
     /// the cursor that was saved.
@@ -65,7 +65,7 @@ impl ReaderBody {
 /// All named readers.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = ReadersAnswer)]
-pub struct ReadersBody {
+pub(crate) struct ReadersBody {
     pub readers: Vec<ReaderBody>,
 }
 
@@ -74,7 +74,7 @@ pub struct ReadersBody {
     get, path = "/v1/outcomes/readers", tag = "outcomes", operation_id = "listReaders",
     responses((status = 200, description = "All named readers, ordered by name.", body = ReadersBody)),
 )]
-pub async fn list(api: web::Data<Api>) -> Result<HttpResponse, Problem> {
+pub(crate) async fn list(api: web::Data<Api>) -> Result<HttpResponse, Problem> {
     let readers = readers::all(api.read.as_ref()).await?;
     let own = readers.iter().filter(|(name, _)| !name.as_str().contains(WEBHOOK_PREFIX));
     let readers = own.map(|(name, status)| ReaderBody::new(name.to_string(), status)).collect();
@@ -94,7 +94,7 @@ pub async fn list(api: web::Data<Api>) -> Result<HttpResponse, Problem> {
         (status = 410, description = "`cursor_expired`: outcomes after this cursor are no longer retained."),
     ),
 )]
-pub async fn note(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
+pub(crate) async fn note(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let name = input::reader(&request)?;
     let bounds = &api.limits.bounds;
     let body =

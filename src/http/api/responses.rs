@@ -50,7 +50,7 @@ pub struct Published {
 
 /// Result of one item of a bulk publish.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct ItemResult {
+pub(crate) struct ItemResult {
     /// `null` if the item's user ID is invalid.
     #[schema(value_type = Option<String>)]
     pub user: Option<UserId>,
@@ -64,7 +64,7 @@ pub struct ItemResult {
 /// The result or error of one bulk item.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[serde(untagged)]
-pub enum ItemOutcome {
+pub(crate) enum ItemOutcome {
     Published(Published),
     Refused {
         /// Always `error`.
@@ -83,7 +83,7 @@ pub enum ItemOutcome {
 
 /// Response to a bulk publish, with one result per item, in order.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct Results {
+pub(crate) struct Results {
     pub results: Vec<ItemResult>,
     /// `true` for a dry run, in which nothing is written or sent.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -92,7 +92,7 @@ pub struct Results {
 
 /// Result of a reset. The engagement can be shown to the user again.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct WasReset {
+pub(crate) struct WasReset {
     #[schema(value_type = String)]
     pub user: UserId,
     #[schema(value_type = String)]
@@ -103,7 +103,7 @@ pub struct WasReset {
 
 /// Result of a sign-out.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct WasSignedOut {
+pub(crate) struct WasSignedOut {
     #[schema(value_type = String)]
     pub user: UserId,
     /// Always `signed_out`.
@@ -114,7 +114,7 @@ pub struct WasSignedOut {
 
 /// Result of a merge.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct WasMerged {
+pub(crate) struct WasMerged {
     /// The user's current ID. This is the ID in the path, unless that ID was itself merged into another.
     #[schema(value_type = String)]
     pub user: UserId,
@@ -143,7 +143,7 @@ impl From<EndState> for Withdrawn {
 /// A session window.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 #[schema(as = WindowAnswer)]
-pub struct WindowBody {
+pub(crate) struct WindowBody {
     pub id: String,
     pub opened_at: u64,
     pub closes_at: u64,
@@ -157,7 +157,7 @@ impl From<Window> for WindowBody {
 
 /// Users whose IDs match a search.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct FoundUsers {
+pub(crate) struct FoundUsers {
     #[schema(value_type = Vec<String>)]
     pub users: Vec<UserId>,
     /// Whether there are more matches.
@@ -167,7 +167,7 @@ pub struct FoundUsers {
 /// A user's state in the ledger.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = UserAnswer)]
-pub struct UserBody {
+pub(crate) struct UserBody {
     #[schema(value_type = String)]
     pub user: UserId,
     pub shard: u16,
@@ -186,7 +186,7 @@ pub struct UserBody {
 /// A device that is connected, or that recently lost its connection and still has a lease.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = DeviceAnswer)]
-pub struct DeviceBody {
+pub(crate) struct DeviceBody {
     pub device: String,
     /// The node that the device is connected to.
     pub node: Option<String>,
@@ -199,7 +199,7 @@ pub struct DeviceBody {
 
 /// Size of a user's replay buffer.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct Buffered {
+pub(crate) struct Buffered {
     pub deliveries: u64,
     pub bytes: u64,
 }

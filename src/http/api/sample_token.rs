@@ -14,7 +14,7 @@ use crate::util::clock;
 
 /// A client token for the sample user.
 #[derive(Serialize, ToSchema)]
-pub struct SampleToken {
+pub(crate) struct SampleToken {
     /// Always `engage-sample-user`.
     pub user: String,
     #[schema(value_type = String)]
@@ -31,7 +31,7 @@ pub struct SampleToken {
     post, path = "/v1/sample-token", tag = "access", operation_id = "createSampleToken",
     responses((status = 200, description = "A new token.", body = SampleToken)),
 )]
-pub async fn create(api: web::Data<Api>) -> Result<HttpResponse, Problem> {
+pub(crate) async fn create(api: web::Data<Api>) -> Result<HttpResponse, Problem> {
     let (token, expires_at) = api.signing_keys()?.sign_sample(clock::cluster_ms());
     let token = NewSecret(Secret::new(token));
     Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(SampleToken { user: SAMPLE_USER.to_owned(), token, expires_at }))

@@ -33,7 +33,7 @@ const TAG_NUMBER: u64 = 0;
 /// The team's settings. A PUT replaces `theme` and `cap`.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = Settings)]
-pub struct SettingsBody {
+pub(crate) struct SettingsBody {
     /// The console's starting point for new campaigns. It has the fields of a payload's `theme`.
     #[schema(value_type = Option<Object>)]
     pub theme: Option<Box<RawValue>>,
@@ -48,7 +48,7 @@ pub struct SettingsBody {
 
 /// The effect of a retention period.
 #[derive(Serialize, ToSchema)]
-pub struct ExpiringResponses {
+pub(crate) struct ExpiringResponses {
     /// The number of responses that would be deleted now, including duplicates.
     pub responses: usize,
 }
@@ -56,7 +56,7 @@ pub struct ExpiringResponses {
 /// A user is shown at most `max` new campaigns in any period of `per`.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = Cap)]
-pub struct CapBody {
+pub(crate) struct CapBody {
     #[schema(minimum = 1, maximum = 20)]
     pub max: u8,
     /// A duration from `1s` to `365d`.
@@ -70,7 +70,7 @@ pub struct CapBody {
     responses((status = 200, description = "The settings.", body = SettingsBody,
         headers(("ETag" = String, description = "Identifies these settings.")))),
 )]
-pub async fn get(campaigns: web::Data<Campaigns>) -> Result<HttpResponse, Problem> {
+pub(crate) async fn get(campaigns: web::Data<Campaigns>) -> Result<HttpResponse, Problem> {
     Ok(respond(&*campaigns.team_settings().await?))
 }
 
@@ -121,7 +121,7 @@ pub async fn put(
         description = "The period, at least `30d`. Defaults to the current setting, which gives 0 while retention is off.")),
     responses((status = 200, description = "The count.", body = ExpiringResponses)),
 )]
-pub async fn expiring(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn expiring(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let _permit = api.limits.feeds.enter()?;
     let period = match Query::read(&request, &[KEEP_RESPONSES])?.text(KEEP_RESPONSES) {
         Some(text) => Some(settings::period(text)?),

@@ -27,7 +27,7 @@ use crate::services::tracking::EventError;
 
 /// A user's stored attributes.
 #[derive(Serialize, ToSchema)]
-pub struct UserAttributes {
+pub(crate) struct UserAttributes {
     pub user: String,
     #[schema(schema_with = enums::stored_attributes)]
     pub attributes: Map<String, Value>,
@@ -35,14 +35,14 @@ pub struct UserAttributes {
 
 /// An accepted event.
 #[derive(Serialize, ToSchema)]
-pub struct TrackedEvent {
+pub(crate) struct TrackedEvent {
     pub user: String,
     pub event: String,
 }
 
 /// A test of a campaign.
 #[derive(Serialize, ToSchema)]
-pub struct StartedTest {
+pub(crate) struct StartedTest {
     pub user: String,
     pub id: String,
     /// `offered`, or `queued` if no device can take it now.
@@ -52,14 +52,14 @@ pub struct StartedTest {
 
 /// The status of every campaign for one user.
 #[derive(Serialize, ToSchema)]
-pub struct ExplainedCampaigns {
+pub(crate) struct ExplainedCampaigns {
     /// Newest first. Deleted campaigns are omitted.
     pub campaigns: Vec<ExplainedCampaign>,
 }
 
 /// Why one campaign is or is not shown to a user.
 #[derive(Serialize, ToSchema)]
-pub struct ExplainedCampaign {
+pub(crate) struct ExplainedCampaign {
     pub id: String,
     pub name: Option<String>,
     #[schema(schema_with = enums::explain_reason)]
@@ -96,7 +96,7 @@ pub async fn attributes(api: web::Data<Api>, request: HttpRequest) -> Result<Htt
         (status = 507, description = "`buffer_full`: the shard's ledger is nearly full, and its remaining capacity is reserved for deliveries."),
     ),
 )]
-pub async fn patch_attributes(
+pub(crate) async fn patch_attributes(
     api: web::Data<Api>,
     caller: Caller,
     request: HttpRequest,
@@ -133,7 +133,12 @@ pub(crate) fn changed_attributes(api: &Api, reply: Reply) -> Result<Attributes, 
         (status = 507, description = "`buffer_full`: the shard's ledger is nearly full, and its remaining capacity is reserved for deliveries."),
     ),
 )]
-pub async fn track(api: web::Data<Api>, caller: Caller, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
+pub(crate) async fn track(
+    api: web::Data<Api>,
+    caller: Caller,
+    request: HttpRequest,
+    payload: web::Payload,
+) -> Result<HttpResponse, Problem> {
     let user = input::publishes_to(&request)?;
     let event = targeting::event(&read(&api, &request, payload).await?)?;
     api.limits.publish(&caller)?;
@@ -179,7 +184,7 @@ pub async fn explain(api: web::Data<Api>, request: HttpRequest) -> Result<HttpRe
         (status = 404, description = "`not_found`: the campaign does not exist or is deleted."),
     ),
 )]
-pub async fn test(
+pub(crate) async fn test(
     api: web::Data<Api>,
     campaigns: web::Data<Campaigns>,
     request: HttpRequest,

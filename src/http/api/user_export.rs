@@ -43,7 +43,7 @@ use crate::http::state::Api;
 /// Everything held about one user.
 // The last three lists are always empty here. They describe the fields that `document` appends.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct UserExport<'a> {
+pub(crate) struct UserExport<'a> {
     #[schema(value_type = String)]
     pub user: &'a UserId,
     pub exported_at: u64,
@@ -88,14 +88,14 @@ pub struct UserExport<'a> {
 
 /// The number of the user's events that count towards a campaign's trigger.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct TriggerCount {
+pub(crate) struct TriggerCount {
     pub campaign: String,
     pub count: u32,
 }
 
 /// The user's part in a campaign with variants or a goal.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct ExportedAssignment {
+pub(crate) struct ExportedAssignment {
     pub campaign: String,
     /// `null` if the campaign has no variants.
     pub variant: Option<String>,
@@ -106,7 +106,7 @@ pub struct ExportedAssignment {
 
 /// The user's result in a campaign, which is kept for follow-ups.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct RememberedResult {
+pub(crate) struct RememberedResult {
     pub campaign: String,
     #[schema(schema_with = enums::state)]
     pub state: State,
@@ -118,21 +118,21 @@ pub struct RememberedResult {
 
 /// A campaign that the user is marked as having finished in another tool.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct ImportedCompletion {
+pub(crate) struct ImportedCompletion {
     pub campaign: String,
     pub at: u64,
 }
 
 /// The recorded properties of an event that triggered a campaign, which are kept until no answer can arrive.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct EventProperties {
+pub(crate) struct EventProperties {
     pub campaign: String,
     pub properties: BTreeMap<String, Value>,
 }
 
 /// When an engagement of a group was shown.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct ShownInGroup {
+pub(crate) struct ShownInGroup {
     pub group: String,
     pub id: String,
     pub at: u64,
@@ -140,7 +140,7 @@ pub struct ShownInGroup {
 
 /// A delivery in a user's export.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct ExportedDelivery {
+pub(crate) struct ExportedDelivery {
     #[serde(flatten)]
     pub delivery: DeliveryBody,
     /// Present while the delivery is open, unless it belongs to a campaign.
@@ -151,7 +151,7 @@ pub struct ExportedDelivery {
 
 /// A response in a user's export.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct ExportedResponse {
+pub(crate) struct ExportedResponse {
     /// The campaign's ID.
     pub campaign: String,
     #[serde(flatten)]
@@ -160,7 +160,7 @@ pub struct ExportedResponse {
 
 /// A user's responses.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct UserResponses {
+pub(crate) struct UserResponses {
     /// The IDs that were merged into this user. Their responses are included.
     #[schema(value_type = Vec<String>)]
     pub merged_ids: Vec<UserId>,
@@ -182,7 +182,7 @@ pub struct UserResponses {
         (status = 404, description = "`not_found`: nothing is held about this ID."),
     ),
 )]
-pub async fn get(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn get(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let permit = api.limits.feeds.enter()?;
     let user = input::user(&request)?;
     let (state, sources) = export::scan(find(&api, &campaigns, &user)).await?;

@@ -27,7 +27,7 @@ const LIMIT_MAX: u64 = 100;
     ),
     responses((status = 200, description = "The first matches.", body = FoundUsers)),
 )]
-pub async fn find(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn find(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let query = Query::read(&request, &["contains", "limit"])?;
     let bad = |detail: &str| Problem::new(Code::BadRequest, format!("the parameter `contains` {detail}")).field("contains");
     let part = query.text("contains").ok_or_else(|| bad("is required; hint: for example, `?contains=ann`"))?;

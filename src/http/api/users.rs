@@ -46,7 +46,7 @@ const SECONDS_MAX: u64 = 100_000_000_000;
         (status = 404, description = "`not_found`: the user is not in the ledger and has no connected device."),
     ),
 )]
-pub async fn user(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn user(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let user = input::user(&request)?;
     match api.read.user(&user).await? {
         Some(view) => {
@@ -91,7 +91,7 @@ pub(super) fn device_body(api: &Api, device: DeviceView) -> DeviceBody {
     params(schemas::UserPath),
     responses((status = 204, description = "The user was erased.")),
 )]
-pub async fn forget(api: web::Data<Api>, merges: web::Data<Merges>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn forget(api: web::Data<Api>, merges: web::Data<Merges>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let user = input::user(&request)?;
     // This comes first, because the erasure removes the pointer to the target.
     let target = api.now_known_as(&user).await?;
@@ -123,7 +123,7 @@ fn revoke_links(api: &Api, request: &HttpRequest, target: UserId, revocation: Li
     ),
     responses((status = 200, description = "A page of deliveries. Empty if the user is unknown.", body = Deliveries)),
 )]
-pub async fn deliveries(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn deliveries(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let mut user = input::user(&request)?;
     let query = Query::read(&request, &["limit", "after"])?;
     let limit = query.number("limit", 1..=PAGE_MAX)?.unwrap_or(PAGE);
@@ -225,7 +225,7 @@ pub async fn withdraw(api: web::Data<Api>, request: HttpRequest) -> Result<HttpR
     params(schemas::EngagementPath),
     responses((status = 200, description = "The engagement can be shown again.", body = WasReset)),
 )]
-pub async fn reset(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
+pub(crate) async fn reset(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let (user, id) = (input::user(&request)?, input::engagement(&request)?);
     let bounds = &api.limits.bounds;
     let bound = body::BodyLimits { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout };
@@ -247,7 +247,7 @@ pub async fn reset(api: web::Data<Api>, request: HttpRequest, payload: web::Payl
     request_body(content = Option<schemas::SignOut>),
     responses((status = 200, description = "The user's earlier tokens are revoked.", body = WasSignedOut)),
 )]
-pub async fn sign_out(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
+pub(crate) async fn sign_out(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let user = input::publishes_to(&request)?;
     let bounds = &api.limits.bounds;
     let body =

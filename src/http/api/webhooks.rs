@@ -38,7 +38,7 @@ const PARTIAL_AFTER_MAX: Millis = Millis(7 * 24 * 3_600_000);
 /// A webhook and its delivery status.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = WebhookAnswer)]
-pub struct WebhookBody {
+pub(crate) struct WebhookBody {
     pub name: String,
     /// A Slack or Teams URL is masked after its host.
     pub url: String,
@@ -131,14 +131,14 @@ impl WebhookBody {
 /// All webhooks.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = WebhooksAnswer)]
-pub struct WebhooksBody {
+pub(crate) struct WebhooksBody {
     pub webhooks: Vec<WebhookBody>,
 }
 
 /// Result of a webhook test.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = TestAnswer)]
-pub struct TestBody {
+pub(crate) struct TestBody {
     pub delivered: bool,
     /// HTTP status of the receiver's response, if there was one.
     pub status: Option<u16>,
@@ -149,7 +149,7 @@ pub struct TestBody {
 /// A webhook's new signing secret.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = RotateAnswer)]
-pub struct RotateBody {
+pub(crate) struct RotateBody {
     #[schema(value_type = String)]
     pub secret: NewSecret,
     /// Until this time, messages are also signed with the previous secret.
@@ -180,7 +180,7 @@ pub(super) fn rights(request: &HttpRequest) -> Rights {
     get, path = "/v1/webhooks", tag = "webhooks", operation_id = "listWebhooks",
     responses((status = 200, description = "All webhooks, ordered by name.", body = WebhooksBody)),
 )]
-pub async fn list(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn list(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let all = hooks.all().await.map_err(|error| problem(&api, error))?;
     let webhooks =
         all.into_iter().filter(|status| rights(&request).cover(&status.hook)).map(|status| WebhookBody::new(status, None)).collect();
@@ -196,7 +196,7 @@ pub async fn list(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpReq
         (status = 404, description = "`not_found`: the webhook does not exist."),
     ),
 )]
-pub async fn get(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn get(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let status = hooks.get(&input::webhook(&request)?).await.map_err(|error| problem(&api, error))?;
     if !rights(&request).cover(&status.hook) {
         return Err(problem(&api, HookError::Hidden));
@@ -297,7 +297,7 @@ fn parse_list<T>(
         (status = 404, description = "`not_found`: the webhook does not exist."),
     ),
 )]
-pub async fn delete(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn delete(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     hooks.end(&input::webhook(&request)?, rights(&request)).await.map_err(|error| problem(&api, error))?;
     Ok(HttpResponse::NoContent().finish())
 }
@@ -313,7 +313,7 @@ pub async fn delete(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpR
         (status = 404, description = "`not_found`: the webhook does not exist."),
     ),
 )]
-pub async fn test(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn test(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let tried = hooks.test(&input::webhook(&request)?, rights(&request)).await.map_err(|error| problem(&api, error))?;
     let took_ms = u64::try_from(tried.took.as_millis()).unwrap_or(u64::MAX);
     Ok(HttpResponse::Ok().json(TestBody { delivered: tried.error.is_none(), status: tried.status, error: tried.error, took_ms }))
@@ -330,7 +330,7 @@ pub async fn test(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpReq
         (status = 410, description = "`cursor_expired`: outcomes after this cursor are no longer retained."),
     ),
 )]
-pub async fn replay(
+pub(crate) async fn replay(
     api: web::Data<Api>,
     hooks: web::Data<Hooks>,
     request: HttpRequest,
@@ -356,7 +356,7 @@ pub async fn replay(
         (status = 404, description = "`not_found`: the webhook does not exist."),
     ),
 )]
-pub async fn rotate(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn rotate(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let (secret, both_sign_until) = hooks.rotate(&input::webhook(&request)?).await.map_err(|error| problem(&api, error))?;
     Ok(HttpResponse::Ok().json(RotateBody { secret: NewSecret(secret), both_sign_until }))
 }

@@ -21,7 +21,7 @@ use crate::http::server::takeover::Takeover;
 use crate::protocol::code::Code;
 
 /// The only supported WebSocket subprotocol.
-pub const SUBPROTOCOL: &str = "engage.v1.json";
+pub(crate) const SUBPROTOCOL: &str = "engage.v1.json";
 
 pub(crate) async fn connect(request: HttpRequest, edge: web::Data<ClientEdge>) -> Result<HttpResponse, Problem> {
     origin::check(&request, &edge.allowed_origins)?;

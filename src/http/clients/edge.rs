@@ -25,7 +25,7 @@ use crate::telemetry::names;
 use crate::util::clock;
 
 /// State of the client routes, shared by all workers. Handlers receive it as `web::Data<ClientEdge>`.
-pub struct ClientEdge {
+pub(crate) struct ClientEdge {
     pub(crate) edge: Arc<Edge>,
     pub(crate) allowed_origins: Allowed,
     /// Receives acks and requests posted to `/v1/messages`.

@@ -4,8 +4,8 @@
 //! Start with [`edge::ClientEdge`], the state that these routes share. [`crate::edge`] manages a connection once it is
 //! open.
 
-pub mod edge;
+pub(crate) mod edge;
 pub mod connect;
-pub mod messages;
-pub mod stream;
+pub(crate) mod messages;
+pub(crate) mod stream;
 mod ordered_calls;

@@ -47,7 +47,7 @@ async fn open(request: &HttpRequest, payload: web::Payload, edge: &ClientEdge) -
         open.queue.greeted();
         refreshed.await;
     }
-    match edge.edge.open_session_with_use(&open.queue, hello, idle, &arrival) {
+    match edge.edge.open_session(&open.queue, hello, idle, &arrival) {
         Ok(attached) => Ok(Events::new(open, attached)),
         Err(_) if open.queue.is_closing() => Ok(Events::closed(open)),
         Err(rejection) => Err(reject(rejection)),

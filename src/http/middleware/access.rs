@@ -25,7 +25,7 @@ const STRAY_PART_MAX_BYTES: usize = 15;
 const STRAY_PARTS_MAX: usize = 16;
 
 /// Request details captured on arrival.
-pub struct RequestInfo {
+pub(crate) struct RequestInfo {
     id: RequestId,
     client: Option<IpAddr>,
     method: Method,

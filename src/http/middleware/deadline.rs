@@ -29,7 +29,7 @@ use crate::http::server::upgrade;
 ///
 /// # Errors
 /// Propagates errors from the inner service.
-pub async fn bound_body<B: MessageBody + 'static>(
+pub(crate) async fn bound_body<B: MessageBody + 'static>(
     timeout: Duration,
     request: ServiceRequest,
     next: Next<B>,
@@ -62,7 +62,7 @@ struct RemainingBody(Rc<RefCell<Payload>>);
 ///
 /// If a chunked request body is dropped, actix-http drains it without a timeout in order to reuse the connection. While
 /// the body is held, actix-http closes the connection after the response instead.
-pub struct HeldBody {
+pub(crate) struct HeldBody {
     body: BoxBody,
     _rest: Option<RemainingBody>,
 }

@@ -38,7 +38,7 @@ impl Default for ExchangeSettings {
 
 /// Per-request data, stored in the request extensions.
 #[derive(Clone, Debug)]
-pub struct Exchange {
+pub(crate) struct Exchange {
     pub id: RequestId,
     pub sender: Sender,
 }

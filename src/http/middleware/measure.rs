@@ -20,7 +20,7 @@ const NO_ROUTE: &str = "none";
 ///
 /// # Errors
 /// Propagates errors from the inner service, after counting them.
-pub async fn measure<B: MessageBody>(request: ServiceRequest, next: Next<B>) -> Result<ServiceResponse<B>, Error> {
+pub(crate) async fn measure<B: MessageBody>(request: ServiceRequest, next: Next<B>) -> Result<ServiceResponse<B>, Error> {
     let started = clock::monotonic();
     let route = request.match_pattern().unwrap_or_else(|| NO_ROUTE.to_owned());
     let method = method_label(request.method());

@@ -26,7 +26,7 @@ const NULL: &str = "null";
 const LINES: Rate = Rate { per_second: 1, burst: 10, owed_max: 0 };
 
 /// The origins that may connect in addition to the node's own.
-pub struct Allowed {
+pub(crate) struct Allowed {
     pages: Vec<Page>,
     lines: Mutex<Bucket>,
 }
@@ -82,7 +82,7 @@ pub struct Origin(Option<HeaderValue>);
 ///
 /// # Errors
 /// [`Code::Forbidden`].
-pub fn check(request: &HttpRequest, allowed: &Allowed) -> Result<Origin, Problem> {
+pub(crate) fn check(request: &HttpRequest, allowed: &Allowed) -> Result<Origin, Problem> {
     let mut origins = request.headers().get_all(header::ORIGIN);
     let Some(value) = origins.next() else { return Ok(Origin(None)) };
     // Browsers send exactly one header. Multiple headers are ambiguous, so reject them.
@@ -103,7 +103,7 @@ impl Origin {
     }
 
     /// Builds an error response with the same CORS headers.
-    pub fn allow_error(&self, problem: &Problem) -> HttpResponse {
+    pub(crate) fn allow_error(&self, problem: &Problem) -> HttpResponse {
         use actix_web::ResponseError as _;
         let mut response = problem.error_response();
         let headers = response.headers_mut();
@@ -119,7 +119,7 @@ impl Origin {
 ///
 /// # Errors
 /// [`Code::Forbidden`].
-pub async fn preflight(request: HttpRequest, edge: web::Data<ClientEdge>) -> Result<HttpResponse, Problem> {
+pub(crate) async fn preflight(request: HttpRequest, edge: web::Data<ClientEdge>) -> Result<HttpResponse, Problem> {
     let origin = check(&request, &edge.allowed_origins)?;
     let mut response = HttpResponse::NoContent();
     origin.allow(&mut response);

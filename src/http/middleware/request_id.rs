@@ -8,13 +8,13 @@ use rand::RngExt as _;
 use crate::util::rng::rng;
 
 /// The request and response header that carries the ID.
-pub const HEADER: HeaderName = HeaderName::from_static("x-request-id");
+pub(crate) const HEADER: HeaderName = HeaderName::from_static("x-request-id");
 /// Longer IDs from callers are ignored.
 const MAX_BYTES: usize = 128;
 
 /// The ID of a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RequestId(HeaderValue);
+pub(crate) struct RequestId(HeaderValue);
 
 impl RequestId {
     /// Returns the caller's ID if it is short and printable, otherwise a new one.

@@ -23,7 +23,7 @@ const NAME_MAX_CHARS: usize = 64;
 struct Warned(Vec<String>);
 
 /// Attaches warnings to the response to `request`.
-pub fn warn(request: &HttpRequest, warnings: Vec<String>) {
+pub(crate) fn warn(request: &HttpRequest, warnings: Vec<String>) {
     if !warnings.is_empty() {
         request.extensions_mut().insert(Warned(warnings));
     }
@@ -33,7 +33,7 @@ pub fn warn(request: &HttpRequest, warnings: Vec<String>) {
 struct HeaderWarnings(Vec<String>);
 
 /// Adds a short warning to both the body and the header, where non-ASCII characters are percent-encoded.
-pub fn warn_in_header(request: &HttpRequest, warning: String) {
+pub(crate) fn warn_in_header(request: &HttpRequest, warning: String) {
     request.extensions_mut().get_or_insert_with(|| HeaderWarnings(Vec::new())).0.push(warning);
 }
 
@@ -47,7 +47,7 @@ pub(crate) fn keep_body(request: &HttpRequest) {
 
 /// Reports unknown parameters in a header. If the body is a JSON object under `/v1`, also adds all warnings to it as
 /// `warnings`. Error responses are left unchanged.
-pub fn named(mut response: ServiceResponse<BoxBody>) -> ServiceResponse<BoxBody> {
+pub(crate) fn named(mut response: ServiceResponse<BoxBody>) -> ServiceResponse<BoxBody> {
     let request = response.request();
     if response.status().as_u16() >= 400 {
         return response;

@@ -19,7 +19,7 @@ enum Specificity {
 ///
 /// If no format is acceptable, returns the first instead of failing, because many clients send `Accept` without meaning
 /// it.
-pub fn choose<T: Copy>(request: &HttpRequest, forms: &[(&str, T)]) -> T {
+pub(crate) fn choose<T: Copy>(request: &HttpRequest, forms: &[(&str, T)]) -> T {
     let mut chosen = forms.first().expect("a route has at least one format").1;
     let mut best = None;
     for (name, form) in forms {
@@ -33,7 +33,7 @@ pub fn choose<T: Copy>(request: &HttpRequest, forms: &[(&str, T)]) -> T {
 }
 
 /// Returns the quality value of a media type.
-pub fn quality(request: &HttpRequest, name: &str) -> Quality {
+pub(crate) fn quality(request: &HttpRequest, name: &str) -> Quality {
     preference(request, name).map_or(Quality::ZERO, |(quality, _)| quality)
 }
 

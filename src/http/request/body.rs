@@ -18,7 +18,7 @@ const FIRST_BUFFER_BYTES: usize = 64 * 1024;
 
 /// Size limit and timeout for a body.
 #[derive(Clone, Copy, Debug)]
-pub struct BodyLimits {
+pub(crate) struct BodyLimits {
     pub max_bytes: usize,
     pub timeout: Duration,
 }
@@ -27,7 +27,7 @@ pub struct BodyLimits {
 ///
 /// # Errors
 /// [`Code::UnsupportedMediaType`], [`Code::TooLarge`], or [`Code::BadRequest`] if the body is truncated or times out.
-pub async fn read_json(request: &HttpRequest, payload: web::Payload, limits: BodyLimits) -> Result<Bytes, Problem> {
+pub(crate) async fn read_json(request: &HttpRequest, payload: web::Payload, limits: BodyLimits) -> Result<Bytes, Problem> {
     check_type(request)?;
     let body = without_mark(read_bytes(request, payload, limits).await?);
     if body.starts_with(b"\xff\xfe") || body.starts_with(b"\xfe\xff") {
@@ -50,7 +50,7 @@ pub(crate) async fn read_bytes(request: &HttpRequest, payload: web::Payload, lim
 }
 
 /// Like [`read_json`], but treats a missing or empty body as `{}`.
-pub async fn read_json_or_nothing(request: &HttpRequest, payload: web::Payload, limits: BodyLimits) -> Result<Bytes, Problem> {
+pub(crate) async fn read_json_or_nothing(request: &HttpRequest, payload: web::Payload, limits: BodyLimits) -> Result<Bytes, Problem> {
     let has_body = request.headers().contains_key(TRANSFER_ENCODING) || content_length(request).is_some_and(|bytes| bytes > 0);
     let body = if has_body { read_json(request, payload, limits).await? } else { Bytes::new() };
     // A chunked body is only known to be empty after it has been read.
@@ -58,7 +58,7 @@ pub async fn read_json_or_nothing(request: &HttpRequest, payload: web::Payload, 
 }
 
 /// Strips the UTF-8 byte order mark, which some editors and shells add and which is not valid JSON.
-pub fn without_mark(body: Bytes) -> Bytes {
+pub(crate) fn without_mark(body: Bytes) -> Bytes {
     const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
     if body.starts_with(BYTE_ORDER_MARK) { body.slice(BYTE_ORDER_MARK.len()..) } else { body }
 }

@@ -38,7 +38,7 @@ const LIKELY_DATES: RangeInclusive<u64> = 20_000_101..=20_991_231;
 ///
 /// # Errors
 /// [`Code::BadRequest`] if the ID is invalid.
-pub fn user(request: &HttpRequest) -> Result<UserId, Problem> {
+pub(crate) fn user(request: &HttpRequest) -> Result<UserId, Problem> {
     id(request, USER_SEGMENT, "user", with_error_text(UserId::parse))
 }
 
@@ -46,7 +46,7 @@ pub fn user(request: &HttpRequest) -> Result<UserId, Problem> {
 ///
 /// # Errors
 /// [`Code::BadRequest`] if the ID is invalid, or if it is `.` or `..`, which most clients remove from paths.
-pub fn publishes_to(request: &HttpRequest) -> Result<UserId, Problem> {
+pub(crate) fn publishes_to(request: &HttpRequest) -> Result<UserId, Problem> {
     id(request, USER_SEGMENT, "user", |text| new_id(text, UserId::parse))
 }
 
@@ -70,7 +70,7 @@ pub fn node(request: &HttpRequest) -> Result<String, Problem> {
 ///
 /// # Errors
 /// [`Code::BadRequest`] if the name is invalid.
-pub fn reader(request: &HttpRequest) -> Result<ReaderName, Problem> {
+pub(crate) fn reader(request: &HttpRequest) -> Result<ReaderName, Problem> {
     id(request, NAME_SEGMENT, "name", reader_name)
 }
 
@@ -78,7 +78,7 @@ pub fn reader(request: &HttpRequest) -> Result<ReaderName, Problem> {
 ///
 /// # Errors
 /// [`Code::BadRequest`] if the name is invalid or too long.
-pub fn webhook(request: &HttpRequest) -> Result<NoteName, Problem> {
+pub(crate) fn webhook(request: &HttpRequest) -> Result<NoteName, Problem> {
     id(request, WEBHOOK_SEGMENT, "name", webhooks::note_name)
 }
 
@@ -142,7 +142,7 @@ impl Run {
     ///
     /// # Errors
     /// [`Code::UnknownField`] for any spelling of `dry_run`, unless its value is `false`.
-    pub fn refuse_dry(request: &HttpRequest) -> Result<(), Problem> {
+    pub(crate) fn refuse_dry(request: &HttpRequest) -> Result<(), Problem> {
         let query = Query::read_some(request, &[])?;
         let Some((name, _)) = query.pairs.iter().find(|(name, value)| means_dry_run(name) && value != "false") else { return Ok(()) };
         let detail = format!(
@@ -160,7 +160,7 @@ fn means_dry_run(name: &str) -> bool {
 
 /// The route's known query parameters. Stored in the request extensions for the `warnings` middleware.
 #[derive(Clone, Copy, Debug)]
-pub struct RouteParameters(pub &'static [&'static str]);
+pub(crate) struct RouteParameters(pub &'static [&'static str]);
 
 /// Parsed query parameters.
 #[derive(Debug)]

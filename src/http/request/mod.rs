@@ -3,6 +3,6 @@
 
 pub(super) mod accept;
 pub(super) mod batch_body;
-pub mod body;
-pub mod input;
+pub(crate) mod body;
+pub(crate) mod input;
 pub(super) mod sanitize;

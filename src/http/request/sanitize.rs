@@ -3,7 +3,7 @@
 use std::fmt::{self, Write as _};
 
 /// Displays the start of a string, with control and non-ASCII characters escaped. Percent-encoding is left as is.
-pub struct Sanitized<'a>(pub &'a str);
+pub(crate) struct Sanitized<'a>(pub &'a str);
 
 /// Longer text is truncated.
 const MAX_CHARS: usize = 200;

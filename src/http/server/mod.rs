@@ -4,7 +4,7 @@
 //! `connection_slot` modules move WebSocket connections out of the HTTP stack to save memory.
 
 pub mod socket;
-pub mod tls;
+pub(crate) mod tls;
 pub(super) mod connection_slot;
 mod idle_connections;
 pub(super) mod takeover;

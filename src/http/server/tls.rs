@@ -45,7 +45,7 @@ impl Certificate {
     ///
     /// # Errors
     /// [`TlsError`]. The current certificate stays in use.
-    pub fn read_again(&self) -> Result<(), TlsError> {
+    pub(crate) fn read_again(&self) -> Result<(), TlsError> {
         self.current.store(Arc::new(certified(&self.cert, &self.key)?));
         Ok(())
     }
@@ -58,7 +58,7 @@ impl Certificate {
 
     /// Builds a rustls configuration that always presents the current certificate.
     #[must_use]
-    pub fn server_config(self: Arc<Certificate>) -> ServerConfig {
+    pub(crate) fn server_config(self: Arc<Certificate>) -> ServerConfig {
         let builder = ServerConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider())).with_safe_default_protocol_versions();
         builder.expect("invariant: the provider supports the default TLS versions").with_no_client_auth().with_cert_resolver(self)
     }

@@ -1,4 +1,4 @@
 //! Machine-readable API descriptions: [`openapi`] for the HTTP API and [`asyncapi`] for the client protocol.
 
 pub mod openapi;
-pub mod asyncapi;
+pub(crate) mod asyncapi;

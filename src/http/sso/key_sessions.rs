@@ -73,7 +73,7 @@ fn signer(cluster_secrets: &[Secret]) -> Signer {
         (status = 403, description = "`forbidden`: the request comes from another origin."),
     ),
 )]
-pub async fn create(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn create(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     if !super::is_same_origin(request.headers()) {
         return Err(Problem::new(Code::Forbidden, "only the console may use this route"));
     }

@@ -46,7 +46,7 @@ pub(crate) fn routes(app: &mut web::ServiceConfig) {
 
 /// The state of single sign-on for one browser.
 #[derive(Serialize, ToSchema)]
-pub struct SsoStatus {
+pub(crate) struct SsoStatus {
     /// Whether `auth.oidc` is configured.
     enabled: bool,
     /// Whether the request has a valid session, from single sign-on or for an API key.
@@ -58,7 +58,7 @@ pub struct SsoStatus {
     get, path = "/sso", tag = "sso", operation_id = "ssoStatus",
     responses((status = 200, description = "The state for this browser.", body = SsoStatus)),
 )]
-pub async fn status(api: web::Data<Api>, request: HttpRequest) -> HttpResponse {
+pub(crate) async fn status(api: web::Data<Api>, request: HttpRequest) -> HttpResponse {
     let headers = request.headers();
     let has_key_session = || api.key_sessions.as_ref().is_some_and(|sessions| sessions.find_caller(&api.keys, headers).is_some());
     let logged_in =
@@ -68,7 +68,7 @@ pub async fn status(api: web::Data<Api>, request: HttpRequest) -> HttpResponse {
 
 /// A login that has started.
 #[derive(Serialize, ToSchema)]
-pub struct SsoLogin {
+pub(crate) struct SsoLogin {
     /// The identity provider's login page.
     url: String,
 }
@@ -116,7 +116,7 @@ pub async fn start(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResp
     get, path = "/sso-callback", tag = "sso", operation_id = "ssoCallback",
     responses((status = 303, description = "Redirects to the console, with the result in the fragment. A successful login sets the session cookie.")),
 )]
-pub async fn callback(api: web::Data<Api>, request: HttpRequest) -> HttpResponse {
+pub(crate) async fn callback(api: web::Data<Api>, request: HttpRequest) -> HttpResponse {
     let mut response = HttpResponse::SeeOther();
     let Some(sso) = &api.sso else { return response.insert_header((LOCATION, "console#sso=failed")).finish() };
     let result = match create_session(sso, &request).await {
@@ -175,7 +175,7 @@ async fn create_session(sso: &Sso, request: &HttpRequest) -> Result<String, Logi
         (status = 403, description = "`forbidden`: the request does not come from the console."),
     ),
 )]
-pub async fn log_out(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn log_out(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     require_console(&request)?;
     let mut response = HttpResponse::NoContent();
     let removals = api.sso.iter().map(|_| cookies::removal(cookies::SESSION)).chain(api.key_sessions.iter().map(KeySessions::removal));

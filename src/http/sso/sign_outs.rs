@@ -67,7 +67,7 @@ impl SignOuts {
 
 /// The person whose sessions end.
 #[derive(Serialize, ToSchema)]
-pub struct SsoSignOut {
+pub(crate) struct SsoSignOut {
     /// The person's email address, or their name in the audit log. Letter case is ignored.
     #[schema(min_length = 1, max_length = 254)]
     name: String,
@@ -85,7 +85,7 @@ pub struct SsoSignOut {
         (status = 409, description = "`too_many`: 256 people were signed out in the last 30 days, or the limit on webhooks is reached."),
     ),
 )]
-pub async fn sign_out(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
+pub(crate) async fn sign_out(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let limits = body::BodyLimits { max_bytes: api.limits.bounds.body_max_bytes, timeout: api.limits.bounds.body_timeout };
     let body = body::read_json(&request, payload, limits).await?;
     let name = Fields::read(&body, &["name"])?.text("name")?.unwrap_or_default().trim().to_owned();

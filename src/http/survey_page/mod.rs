@@ -53,7 +53,7 @@ pub fn routes(app: &mut web::ServiceConfig) {
     params(("answer" = Option<String>, Query, description = "Preselects the answer to the first question.")),
     responses((status = 200, description = "The survey page. Its assets are under `/s/assets/`.", body = String, content_type = "text/html")),
 )]
-pub async fn link_page(request: HttpRequest) -> HttpResponse {
+pub(crate) async fn link_page(request: HttpRequest) -> HttpResponse {
     page(&request, StatusCode::OK)
 }
 
@@ -69,7 +69,7 @@ pub async fn link_page(request: HttpRequest) -> HttpResponse {
         (status = 404, description = "Visitors are disabled, or the campaign is not such a survey or has ended.", body = String, content_type = "text/html"),
     ),
 )]
-pub async fn public_page(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> HttpResponse {
+pub(crate) async fn public_page(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> HttpResponse {
     let is_public = match input::public_campaign(&request) {
         // During an outage the page is served, because it can report the failure and retry.
         Ok(id) if api.visitors.is_some() => campaigns.is_public_survey(&id).await.unwrap_or(true),

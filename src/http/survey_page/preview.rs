@@ -29,7 +29,7 @@ const EXPERIMENT_FIELDS: [&str; 1] = ["theme"];
 
 /// The start of a survey.
 #[derive(Serialize, ToSchema)]
-pub struct SurveyPreview {
+pub(crate) struct SurveyPreview {
     /// The campaign's ID, which the page requests after the click.
     pub campaign: String,
     /// A survey's payload with its theme, title, text and first question. Placeholders show their fallbacks. For a
@@ -62,7 +62,7 @@ struct PreviewRequest {
         (status = 503, description = "`unavailable`: the campaign cannot be read."),
     ),
 )]
-pub async fn get(
+pub(crate) async fn get(
     api: web::Data<Api>,
     campaigns: web::Data<Campaigns>,
     clients: web::Data<ClientEdge>,

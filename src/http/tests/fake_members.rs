@@ -25,7 +25,7 @@ pub struct FakeMembers {
     pub received: Mutex<Vec<String>>,
 }
 
-pub fn node_of(id: u64) -> NodeView {
+pub(crate) fn node_of(id: u64) -> NodeView {
     NodeView {
         name: format!("n{id}"),
         id: NodeId(id),

@@ -28,7 +28,7 @@ use crate::http::state::{Api, ApiParts, CallError, Users};
 use super::fake_members::FakeMembers;
 
 /// Number of fake shards. A user's shard is the length of the ID modulo this count.
-pub const SHARD_COUNT: u16 = 3;
+pub(crate) const SHARD_COUNT: u16 = 3;
 
 /// Computes the reply for a user.
 type ReplyFn = fn(&UserId) -> Result<Reply, CallError>;
@@ -52,12 +52,12 @@ pub struct FakeUsers {
 
 impl FakeUsers {
     /// Queues the reply to the next call.
-    pub fn will_reply(&self, reply: Result<Reply, CallError>) {
+    pub(crate) fn will_reply(&self, reply: Result<Reply, CallError>) {
         self.replies.lock().unwrap().push_back(reply);
     }
 
     /// Sets the fallback for calls without a queued reply.
-    pub fn will_reply_with(&self, reply: ReplyFn) {
+    pub(crate) fn will_reply_with(&self, reply: ReplyFn) {
         *self.by_user.lock().unwrap() = Some(reply);
     }
 
@@ -140,7 +140,7 @@ impl FakeRead {
     }
 
     /// Appends an `offered` outcome for a user at time `at`.
-    pub fn happened(&self, user: &str, id: &str, at: u64) {
+    pub(crate) fn happened(&self, user: &str, id: &str, at: u64) {
         let user = UserId::parse(user).unwrap();
         let shard = usize::from(self.shard_of(&user).0);
         let (device, id) = (DeviceId::parse("d1").ok(), EngagementId::parse(id).unwrap());
@@ -163,12 +163,12 @@ impl FakeRead {
     }
 
     /// Returns the number of outcome reads so far.
-    pub fn outcome_reads(&self) -> u64 {
+    pub(crate) fn outcome_reads(&self) -> u64 {
         self.source.facts.lock().unwrap().outcome_reads
     }
 
     /// Appends an `other` outcome every millisecond for one second, and returns the number of reads per shard.
-    pub async fn reads_of_a_busy_second(&self) -> u64 {
+    pub(crate) async fn reads_of_a_busy_second(&self) -> u64 {
         let before = self.outcome_reads();
         let happens = async {
             for at in 1..u64::MAX {
@@ -277,7 +277,7 @@ pub fn node() -> FakeNode {
 }
 
 /// Like [`node`], with custom limits.
-pub fn node_with(bounds: Bounds) -> FakeNode {
+pub(crate) fn node_with(bounds: Bounds) -> FakeNode {
     let users = Arc::new(FakeUsers::default());
     let read = Arc::new(FakeShards::new(Presets { users: Arc::clone(&users), facts: Mutex::default() }, SHARD_COUNT));
     let members = Arc::new(FakeMembers::default());

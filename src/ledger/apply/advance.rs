@@ -6,7 +6,7 @@ use crate::ledger::model::{Effect, LedgerTime, Reply, UserId};
 use crate::ledger::storage::store::{KnownUser, Store};
 
 /// Maximum number of due users that one `Advance` processes.
-pub const ADVANCE_USERS_MAX: usize = 256;
+pub(crate) const ADVANCE_USERS_MAX: usize = 256;
 /// Maximum number of users that one step of the campaign sweep updates, with the owner's pace and with the fixed one.
 pub const SWEPT_USERS_MAX: usize = 24;
 const FIXED_PACE_USERS_MAX: usize = 16;
@@ -102,7 +102,7 @@ impl Ledger {
 
     /// Returns whether campaign changes are still being applied to users.
     #[must_use]
-    pub fn is_sweeping(&self) -> bool {
+    pub(crate) fn is_sweeping(&self) -> bool {
         self.campaigns.sweep(self.now).is_some()
     }
 }

@@ -42,7 +42,7 @@ impl Assignment {
     }
 
     /// Returns the arm that decides what the user sees.
-    pub fn delivered_arm(&self) -> Option<Arm> {
+    pub(crate) fn delivered_arm(&self) -> Option<Arm> {
         self.crossed.map_or(self.arm, |crossed| crossed.arm)
     }
 
@@ -51,7 +51,7 @@ impl Assignment {
     }
 
     /// Returns whether rule version 8 can decode the assignment.
-    pub fn fits_version_8(&self) -> bool {
+    pub(crate) fn fits_version_8(&self) -> bool {
         self.crossed.is_none() && self.conversion.is_none_or(|conversion| conversion.at.is_none())
     }
 

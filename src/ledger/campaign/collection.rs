@@ -56,7 +56,7 @@ impl Collection {
     }
 
     /// Returns the time before which retention has deleted responses under any setting, or 0.
-    pub fn expired_before(&self) -> LedgerTime {
+    pub(crate) fn expired_before(&self) -> LedgerTime {
         self.earlier_cutoff.max(self.expiry.latest.cutoff)
     }
 
@@ -66,7 +66,7 @@ impl Collection {
     }
 
     /// Removes the entries that name an erased user.
-    pub fn forget_user(&mut self, id: &UserId) {
+    pub(crate) fn forget_user(&mut self, id: &UserId) {
         self.pending_duplicates.retain(|pending| pending.user != *id && pending.key.user != *id);
     }
 }
@@ -74,7 +74,7 @@ impl Collection {
 impl Campaigns {
     /// Returns the campaign that a delivery's answers belong to. A direct publish under a campaign's ID counts for that
     /// campaign.
-    pub fn collector_of(&self, content: &Content, version: Version) -> Option<Collector> {
+    pub(crate) fn collector_of(&self, content: &Content, version: Version) -> Option<Collector> {
         if self.by_id.is_empty() || content.campaign().is_none() && self.rejects_direct_responses(&content.id(), version) {
             return None;
         }
@@ -83,7 +83,7 @@ impl Campaigns {
     }
 
     /// Returns whether the campaign's responses are final, so that a direct publish of its ID must not add to them.
-    pub fn rejects_direct_responses(&self, id: &EngagementId, version: Version) -> bool {
+    pub(crate) fn rejects_direct_responses(&self, id: &EngagementId, version: Version) -> bool {
         version.archive_rejects_direct_responses() && self.get(id).is_some_and(|campaign| !campaign.keeps_user_state())
     }
 
@@ -93,7 +93,7 @@ impl Campaigns {
     }
 
     /// Lets the campaigns that collect responses reach more users again.
-    pub fn unblock(&mut self) {
+    pub(crate) fn unblock(&mut self) {
         if std::mem::take(&mut self.collection.is_full) {
             self.start_sweep();
         }
@@ -105,7 +105,7 @@ impl Campaigns {
     }
 
     /// Lets the campaigns that collect responses reach more visitors again.
-    pub fn unblock_visitors(&mut self) {
+    pub(crate) fn unblock_visitors(&mut self) {
         if std::mem::take(&mut self.collection.blocks_visitors) {
             self.start_sweep();
         }
@@ -116,12 +116,12 @@ impl Campaigns {
     }
 
     /// Returns each campaign's number, and whether it collects responses.
-    pub fn collecting(&self, scope: CatalogScope) -> impl Iterator<Item = (u64, bool)> {
+    pub(crate) fn collecting(&self, scope: CatalogScope) -> impl Iterator<Item = (u64, bool)> {
         self.stored_in(scope).map(|stored| (stored.snapshot.campaign.number, self.collects(stored)))
     }
 
     /// Describes all campaigns for an import.
-    pub fn collectors(&self) -> BTreeMap<EngagementId, Collector> {
+    pub(crate) fn collectors(&self) -> BTreeMap<EngagementId, Collector> {
         self.by_id.iter().map(|(id, stored)| (id.clone(), stored.collector())).collect()
     }
 }

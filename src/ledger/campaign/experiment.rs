@@ -16,9 +16,9 @@ use crate::ledger::targeting::condition::Condition;
 use crate::ledger::targeting::trigger::Trigger;
 
 /// Maximum number of variants in a campaign.
-pub const VARIANTS_MAX: usize = 8;
+pub(crate) const VARIANTS_MAX: usize = 8;
 /// The longest `within` of a goal, which limits the number of maturity buckets.
-pub const WITHIN_MAX: Millis = Millis(365 * DAY_MS);
+pub(crate) const WITHIN_MAX: Millis = Millis(365 * DAY_MS);
 /// The sample size for which an experiment's interval is tightest, unless its goal has a `tuning`.
 pub(crate) const TUNING_DEFAULT: u32 = 5_000;
 const DAY_MS: u64 = 86_400_000;
@@ -92,7 +92,7 @@ impl_extensible!(Goal);
 impl Goal {
     /// Returns a trigger that matches the same events. Nodes test events against goals in this form.
     #[must_use]
-    pub fn to_trigger(&self) -> Trigger {
+    pub(crate) fn to_trigger(&self) -> Trigger {
         Trigger { event: self.event.clone(), condition: self.condition.clone(), count: 1, delay: Millis(0), expires: self.within }
     }
 
@@ -146,7 +146,7 @@ pub(crate) struct Counters {
 impl Campaign {
     /// Returns whether the campaign assigns its users, because it has variants or a goal.
     #[must_use]
-    pub fn is_experiment(&self) -> bool {
+    pub(crate) fn is_experiment(&self) -> bool {
         !self.spec().options.variants.is_empty() || self.spec().options.goal.is_some()
     }
 
@@ -199,7 +199,7 @@ impl Campaign {
 }
 
 impl Campaigns {
-    pub fn variant_id(&self, campaign: &EngagementId, arm: Option<Arm>) -> Option<VariantId> {
+    pub(crate) fn variant_id(&self, campaign: &EngagementId, arm: Option<Arm>) -> Option<VariantId> {
         arm.and_then(|_| self.get(campaign)?.variant(arm)).map(|variant| variant.id.clone())
     }
 
@@ -223,7 +223,7 @@ impl Campaigns {
     }
 
     /// Returns the counts of each arm as of `at`. A campaign without variants has one arm.
-    pub fn arm_counts(&self, number: u64, at: LedgerTime) -> Vec<ArmCounts> {
+    pub(crate) fn arm_counts(&self, number: u64, at: LedgerTime) -> Vec<ArmCounts> {
         let arm_count = self.by_number(number).map_or(0, |campaign| campaign.spec().options.variants.len().max(1));
         // Users who can no longer convert must not mature.
         let at = self.by_number(number).and_then(|campaign| campaign.frozen_at()).unwrap_or(at);

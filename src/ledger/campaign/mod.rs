@@ -204,13 +204,13 @@ impl Campaign {
 
     /// Returns whether the ledger keeps each user's part in the campaign, which it does until a deletion or archiving.
     #[must_use]
-    pub fn keeps_user_state(&self) -> bool {
+    pub(crate) fn keeps_user_state(&self) -> bool {
         !matches!(self.ended, Some(CampaignEnd::Deleted(_) | CampaignEnd::Archived { .. }))
     }
 
     /// Returns when the campaign ended, or `None` if it has not ended by `at`.
     #[must_use]
-    pub fn ended_at(&self, at: LedgerTime) -> Option<LedgerTime> {
+    pub(crate) fn ended_at(&self, at: LedgerTime) -> Option<LedgerTime> {
         let scheduled = self.spec().ends_at.filter(|ends_at| *ends_at <= at && !self.spec().options.is_draft);
         let early = self.ended.map(|end| match end {
             CampaignEnd::Deleted(at) | CampaignEnd::Reached(at) | CampaignEnd::Stopped(at) => at,
@@ -227,7 +227,7 @@ impl Campaign {
 
     /// Returns whether the engagement expects input: it waits for the user to finish it, and it is not a tour.
     #[must_use]
-    pub fn asks_for_responses(&self) -> bool {
+    pub(crate) fn asks_for_responses(&self) -> bool {
         self.spec().engagement.settle_on == SettleOn::Completed && !self.is_tour()
     }
 
@@ -296,7 +296,7 @@ impl Campaign {
 
     /// Returns a copy with an empty payload.
     #[must_use]
-    pub fn without_payload(&self) -> Campaign {
+    pub(crate) fn without_payload(&self) -> Campaign {
         let engagement = Engagement { payload: Payload(bytes::Bytes::new()), ..self.spec().engagement.clone() };
         Campaign { spec: CampaignSpec { engagement, ..self.spec().clone() }, ..self.clone() }
     }

@@ -10,7 +10,7 @@ use crate::ledger::targeting::condition::Condition;
 use crate::ledger::targeting::trigger::Trigger;
 
 /// A rollout to all users, in hundredths of a percent.
-pub const ROLLOUT_ALL: u16 = 10_000;
+pub(crate) const ROLLOUT_ALL: u16 = 10_000;
 
 /// What a request does after the user has completed the campaign.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

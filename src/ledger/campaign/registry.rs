@@ -24,7 +24,7 @@ use crate::ledger::responses::questions::Question;
 use crate::ledger::targeting::condition::Condition;
 
 /// Maximum number of campaigns that have not ended.
-pub const RUNNING_MAX: usize = 256;
+pub(crate) const RUNNING_MAX: usize = 256;
 /// The interval between sweep steps under rule versions in which the owner does not set the pace.
 const SWEEP_INTERVAL: Millis = Millis(60);
 /// The maximum assumed clock skew between two shards.
@@ -325,17 +325,17 @@ impl Campaigns {
     }
 
     /// Returns the campaigns removed since the last call.
-    pub fn take_removed(&mut self) -> Vec<Removal> {
+    pub(crate) fn take_removed(&mut self) -> Vec<Removal> {
         std::mem::take(&mut self.removed)
     }
 
     /// Returns whether a campaign was withdrawn since the last call.
-    pub fn take_has_withdrawn(&mut self) -> bool {
+    pub(crate) fn take_has_withdrawn(&mut self) -> bool {
         std::mem::take(&mut self.has_withdrawn)
     }
 
     /// Recomputes the state that depends on all campaigns. Every change does this, so it skips the archived ones.
-    pub fn recompute_derived(&mut self) {
+    pub(crate) fn recompute_derived(&mut self) {
         let is_in_use = |snapshot: &&CampaignSnapshot| snapshot.campaign.archived_at().is_none() || !snapshot.has_started;
         let (by_id, mut in_use) = (&self.by_id, Vec::<&CampaignSnapshot>::new());
         self.in_use.retain(|id| {
@@ -358,12 +358,12 @@ impl Campaigns {
 
     /// Returns the time from which outcomes are retained while they fit, so that the history of every campaign that
     /// is not archived stays available. Allows for clock skew on the shard that created the campaign.
-    pub fn exist_since(&self) -> LedgerTime {
+    pub(crate) fn exist_since(&self) -> LedgerTime {
         self.exist_since.filter(|_| !mutant!(AnswersGoWithTime)).map_or(LedgerTime(u64::MAX), |since| since.before(CLOCK_SKEW_MAX))
     }
 
     /// Counts a change and starts a sweep, or schedules a repeat of the running one.
-    pub fn start_sweep(&mut self) {
+    pub(crate) fn start_sweep(&mut self) {
         self.meta.changes += 1;
         match &mut self.meta.sweep {
             Some(sweep) => sweep.is_repeated = true,
@@ -382,12 +382,12 @@ impl Campaigns {
     }
 
     /// Returns whether a campaign's start time has passed but has not been processed.
-    pub fn is_start_due(&self, at: LedgerTime) -> bool {
+    pub(crate) fn is_start_due(&self, at: LedgerTime) -> bool {
         self.next_start.is_some_and(|starts_at| starts_at <= at)
     }
 
     /// Starts a sweep if any campaign's start time has passed.
-    pub fn pass_time(&mut self, at: LedgerTime) {
+    pub(crate) fn pass_time(&mut self, at: LedgerTime) {
         if !self.is_start_due(at) {
             return;
         }
@@ -404,7 +404,7 @@ impl Campaigns {
     }
 
     /// Records that the sweep reached `up_to`. `None` means that it reached the last user.
-    pub fn swept(&mut self, up_to: Option<UserId>, Moment { at, version, .. }: Moment) {
+    pub(crate) fn swept(&mut self, up_to: Option<UserId>, Moment { at, version, .. }: Moment) {
         let next_at = if version.owner_paces_sweep() { at } else { at.plus(SWEEP_INTERVAL) };
         self.meta.sweep = match (self.meta.sweep.take(), up_to) {
             (Some(sweep), Some(after)) => Some(Sweep { after: Some(after), next_at, ..sweep }),
@@ -427,7 +427,7 @@ impl Campaigns {
 
     /// Returns the cap if it applies to a delivery. Delaying only the variants of an experiment with a control group
     /// would bias its result, until it has a winner.
-    pub fn cap_of(&self, content: &Content, version: Version) -> Option<Cap> {
+    pub(crate) fn cap_of(&self, content: &Content, version: Version) -> Option<Cap> {
         let cap = self.team.cap.filter(|_| content.campaign().is_some())?;
         let stored = self.of(content)?;
         let options = &stored.snapshot.campaign.spec().options;
@@ -443,13 +443,13 @@ impl Campaigns {
     }
 
     /// Returns when a banner, toast or modal leaves the screen because its campaign ends.
-    pub fn message_ends_at(&self, content: &Content, version: Version) -> Option<LedgerTime> {
+    pub(crate) fn message_ends_at(&self, content: &Content, version: Version) -> Option<LedgerTime> {
         let stored = content.campaign().filter(|_| version.messages_end_with_campaign()).and_then(|_| self.of(content))?;
         stored.snapshot.campaign.spec().ends_at.filter(|_| stored.has_kind(&["banner", "toast", "modal"]))
     }
 
     /// Returns whether the delivery's campaign, if any, allows an offer in this state.
-    pub fn may_offer(&self, content: &Content, state: State) -> bool {
+    pub(crate) fn may_offer(&self, content: &Content, state: State) -> bool {
         if content.campaign().is_none() {
             return true;
         }
@@ -471,12 +471,12 @@ impl Campaigns {
         self.by_id.get(id).map(|stored| &stored.snapshot.campaign)
     }
 
-    pub fn by_number(&self, number: u64) -> Option<&Arc<Campaign>> {
+    pub(crate) fn by_number(&self, number: u64) -> Option<&Arc<Campaign>> {
         self.get(self.ids.get(&number)?)
     }
 
     /// Returns whether the campaign was deleted or archived. A campaign that has yet to reach this shard was not.
-    pub fn frees_user_state(&self, number: u64) -> bool {
+    pub(crate) fn frees_user_state(&self, number: u64) -> bool {
         self.has_arrived(number) && self.by_number(number).is_none_or(|campaign| !campaign.keeps_user_state())
     }
 
@@ -499,13 +499,13 @@ impl Campaigns {
     }
 
     /// Returns the current round of a delivery's campaign.
-    pub fn round_of(&self, content: &Content) -> u32 {
+    pub(crate) fn round_of(&self, content: &Content) -> u32 {
         let known = self.by_id.get(&content.id()).map(|stored| &stored.snapshot.campaign);
         known.filter(|known| Some(known.number) == content.campaign()).map_or(0, |known| known.round)
     }
 
     /// Describes the current round of a delivery's campaign, if visitors get that campaign.
-    pub fn round_for_visitors(&self, content: &Content) -> Option<Round> {
+    pub(crate) fn round_for_visitors(&self, content: &Content) -> Option<Round> {
         let campaign = self.by_number(content.campaign()?).filter(|campaign| campaign.spec().options.is_for_visitors)?;
         let repeats_after = content.window().filter(|_| !content.is_forever());
         Some(Round { campaign_number: campaign.number, number: campaign.round, repeats_after })
@@ -538,7 +538,7 @@ impl Campaigns {
     }
 
     /// Returns whether the campaign is running and has a listed audience, which also reaches offline users.
-    pub fn is_running_with_list(&self, id: &EngagementId, at: LedgerTime) -> bool {
+    pub(crate) fn is_running_with_list(&self, id: &EngagementId, at: LedgerTime) -> bool {
         let campaign = self.by_id.get(id).map(|stored| &stored.snapshot.campaign);
         campaign.is_some_and(|campaign| campaign.spec().audience == Audience::Listed && campaign.state(at) == CampaignState::Running)
     }
@@ -578,7 +578,7 @@ impl Campaigns {
     }
 
     /// Creates an empty registry, to be filled with [`Campaigns::insert`].
-    pub fn with_meta(meta: CampaignsMeta) -> Campaigns {
+    pub(crate) fn with_meta(meta: CampaignsMeta) -> Campaigns {
         Campaigns { meta, ..Campaigns::default() }
     }
 
@@ -670,7 +670,7 @@ impl StoredCampaign {
     }
 
     /// Returns a view in which the payload is reduced to its `kind`.
-    pub fn brief_view(&self) -> CampaignView {
+    pub(crate) fn brief_view(&self) -> CampaignView {
         let mut view = self.view();
         let spec = &mut Arc::make_mut(&mut view.campaign).spec;
         spec.engagement.payload = self.brief_payload.clone();

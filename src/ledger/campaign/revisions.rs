@@ -14,9 +14,9 @@ use crate::ledger::responses::question_map::QuestionMap;
 /// Maximum number of stored revisions of one campaign.
 pub const REVISIONS_MAX: usize = 100;
 /// Maximum size of all stored revisions.
-pub const REVISIONS_MAX_BYTES: usize = 16 * 1024 * 1024;
+pub(crate) const REVISIONS_MAX_BYTES: usize = 16 * 1024 * 1024;
 /// The number of revisions in one reply, which keeps it within the size of a message between nodes.
-pub const REVISIONS_PER_REPLY: usize = 16;
+pub(crate) const REVISIONS_PER_REPLY: usize = 16;
 /// The size counted for the fixed fields of a revision.
 const REVISION_BYTES: usize = 512;
 
@@ -103,7 +103,7 @@ impl Eq for LazyMap {}
 impl Edit {
     /// Returns the change without its author and precondition.
     #[must_use]
-    pub fn to_plain(&self) -> Change {
+    pub(crate) fn to_plain(&self) -> Change {
         let spec = Box::new(self.spec.clone());
         if self.is_replacement { Change::Replace(spec) } else { Change::Put(spec) }
     }

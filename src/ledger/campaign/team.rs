@@ -8,7 +8,7 @@ use super::registry::Campaigns;
 use crate::ledger::model::{LedgerTime, Millis, Payload, impl_extensible};
 
 /// The highest `max` of a cap.
-pub const CAP_MAX: u8 = 20;
+pub(crate) const CAP_MAX: u8 = 20;
 
 /// The defaults and limits that apply to all campaigns.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,7 +58,12 @@ pub struct Cap {
 impl Campaigns {
     /// Replaces the settings if their revision is one of `expected`, or if none is expected. Returns the stored settings,
     /// or `None` on a conflict. A repeated command changes nothing and succeeds.
-    pub fn save_team_settings(&mut self, settings: TeamSettings, expected: Option<&[u64]>, at: LedgerTime) -> Option<Arc<TeamSettings>> {
+    pub(crate) fn save_team_settings(
+        &mut self,
+        settings: TeamSettings,
+        expected: Option<&[u64]>,
+        at: LedgerTime,
+    ) -> Option<Arc<TeamSettings>> {
         let (revision, stored) = (self.team.revision, self.team.retention);
         let retention = match settings.retention.map(|retention| retention.period) {
             Some(Millis(0)) => None,
@@ -76,7 +81,7 @@ impl Campaigns {
     }
 
     /// Stores the settings, unless the same or newer ones are stored.
-    pub fn copy_team_settings(&mut self, settings: Arc<TeamSettings>) {
+    pub(crate) fn copy_team_settings(&mut self, settings: Arc<TeamSettings>) {
         if settings.revision > self.team.revision {
             if settings.cap != self.team.cap {
                 self.start_sweep();

@@ -22,7 +22,7 @@ pub(crate) struct Showings {
 
 impl Showings {
     /// Adds more showings, such as those of a merged ID.
-    pub fn absorb(&mut self, other: Showings) {
+    pub(crate) fn absorb(&mut self, other: Showings) {
         self.times.extend(other.times);
         self.times.sort_unstable();
         self.times.drain(..self.times.len().saturating_sub(usize::from(CAP_MAX)));

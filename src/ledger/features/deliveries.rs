@@ -297,7 +297,7 @@ fn is_up_to_date(delivery: &Delivery, due: &Due, window_length: Millis) -> bool 
 
 impl Campaigns {
     /// Returns the current content and end time for a delivery, or `None` if its campaign was withdrawn.
-    pub fn due_of(&self, delivery: &Delivery) -> Option<Due> {
+    pub(crate) fn due_of(&self, delivery: &Delivery) -> Option<Due> {
         self.of(&delivery.content).map(|stored| stored.due(delivery.arm))
     }
 }

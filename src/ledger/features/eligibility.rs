@@ -96,13 +96,13 @@ fn is_targeted(subject: &Subject<'_>, context: &Context<'_>, delivery: &Delivery
 impl Campaigns {
     /// Returns whether a delivery's campaign has all the answers that its quota asks for, and the user has not begun
     /// it.
-    pub fn is_surplus(&self, delivery: &Delivery, version: Version) -> bool {
+    pub(crate) fn is_surplus(&self, delivery: &Delivery, version: Version) -> bool {
         let is_filled = self.has_filled && self.of(&delivery.content).is_some_and(|stored| stored.snapshot.campaign.is_filled);
         is_filled && !delivery.is_begun(version)
     }
 
     /// Returns whether a delivery's campaign has started and still targets the user.
-    pub fn targets_user(&self, content: &Content, subject: &Subject<'_>) -> bool {
+    pub(crate) fn targets_user(&self, content: &Content, subject: &Subject<'_>) -> bool {
         self.of(content).map(|stored| &stored.snapshot.campaign).is_some_and(|campaign| {
             let is_launched = has_started(campaign, subject.at) && !campaign.spec().options.is_draft;
             is_launched && subject.stays_eligible(campaign)

@@ -24,7 +24,7 @@ use crate::ledger::user::state::settled::Standing;
 use crate::ledger::user::{Context, Settled, User};
 
 /// Maximum number of questions whose answers a campaign remembers.
-pub const REMEMBER_MAX: usize = 4;
+pub(crate) const REMEMBER_MAX: usize = 4;
 
 /// How a delivery ended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -76,7 +76,7 @@ impl CampaignResult {
         !self.answers.is_empty() || self.is_deleted
     }
 
-    pub fn delete_answers(&mut self) {
+    pub(crate) fn delete_answers(&mut self) {
         *self = CampaignResult { answers: Vec::new(), seen: None, is_deleted: true, source: None, ..*self };
     }
 }
@@ -99,7 +99,7 @@ impl Participation {
         self.result = both.max_by_key(|result| (result.has_user_input(), result.at, result.had_answers()));
     }
 
-    pub fn has_deleted_answers(&self) -> bool {
+    pub(crate) fn has_deleted_answers(&self) -> bool {
         self.result.as_ref().is_some_and(|result| result.is_deleted)
     }
 
@@ -123,7 +123,7 @@ impl Audience {
 impl Campaign {
     /// Returns whether this campaign has not ended by `at`, and its audience tests the history of another campaign.
     #[must_use]
-    pub fn depends_on(&self, other: &EngagementId, at: LedgerTime) -> bool {
+    pub(crate) fn depends_on(&self, other: &EngagementId, at: LedgerTime) -> bool {
         self.id() != other && self.state(at) != CampaignState::Ended && self.spec().audience.followed().contains(other)
     }
 

@@ -35,7 +35,7 @@ pub(crate) struct Import {
 
 impl Import {
     /// Returns until when the import keeps the campaign from the user, if it still does at `now`.
-    pub fn blocks_until(self, campaign: &Campaign, now: LedgerTime) -> Option<LedgerTime> {
+    pub(crate) fn blocks_until(self, campaign: &Campaign, now: LedgerTime) -> Option<LedgerTime> {
         let engagement = &campaign.spec().engagement;
         let until = engagement.window.filter(|_| !engagement.is_forever).map_or(NEVER, |window| self.at.plus(window));
         (self.round >= campaign.round && until > now).then_some(until)

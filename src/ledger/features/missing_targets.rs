@@ -17,12 +17,12 @@ impl Delivery {
     }
 
     /// Returns whether the tour has recorded that the user saw the current stop.
-    pub fn is_current_stop_seen(&self, context: &Context<'_>) -> bool {
+    pub(crate) fn is_current_stop_seen(&self, context: &Context<'_>) -> bool {
         context.settings.version.seen_stop_is_found() && self.data().is_some_and(|data| is_stop_seen(data, usize::from(self.step)))
     }
 
     /// Reverts a report, because the user has seen the stop that follows `finished_step`.
-    pub fn clear_missing(&mut self, context: &mut Context<'_>, finished_step: u8) {
+    pub(crate) fn clear_missing(&mut self, context: &mut Context<'_>, finished_step: u8) {
         if std::mem::take(&mut self.is_target_missing) {
             context.campaigns.count(&self.content, |totals| totals.add_missing(finished_step, -1));
         }

@@ -53,7 +53,7 @@ pub(crate) fn extended_records(settled: &SettledRecords, context: &Context<'_>) 
 
 impl Campaigns {
     /// Returns until when a seen delivery blocks its campaign, using the campaign's current window length.
-    pub fn counts_until(&self, record: &Settled, version: Version) -> LedgerTime {
+    pub(crate) fn counts_until(&self, record: &Settled, version: Version) -> LedgerTime {
         let starts_at = if version.repeats_from_answer(record.state) { record.times.settled_at } else { record.window.opened_at() };
         let content = self.by_id.get(&record.id).filter(|stored| !stored.snapshot.campaign.is_withdrawn()).map(|stored| &stored.content);
         match content {
@@ -68,7 +68,7 @@ impl Campaigns {
     }
 
     /// Returns whether a record counts against the current campaign and round with this ID.
-    pub fn is_blocked_by(&self, id: &EngagementId, record: &Settled) -> bool {
+    pub(crate) fn is_blocked_by(&self, id: &EngagementId, record: &Settled) -> bool {
         if let (Some(past), Some(stored)) = (&record.campaign_delivery, self.by_id.get(id)) {
             let campaign = &stored.snapshot.campaign;
             let is_current_round = past.campaign_number == campaign.number && past.round >= campaign.round;
@@ -82,7 +82,7 @@ impl Campaigns {
 
     /// Returns whether a delivery expired unseen before the user's turn: before the campaign's current start time,
     /// at an end time that has since been postponed, or after a trigger. One that an import withdrew counts too.
-    pub fn expired_prematurely(&self, id: &EngagementId, record: &Settled) -> bool {
+    pub(crate) fn expired_prematurely(&self, id: &EngagementId, record: &Settled) -> bool {
         let starts_at = self.by_id.get(id).and_then(|stored| stored.snapshot.campaign.spec().starts_at);
         let is_early = starts_at.is_some_and(|starts_at| record.times.settled_at < starts_at);
         let was_premature = match record.campaign_delivery {

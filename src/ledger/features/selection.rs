@@ -35,7 +35,7 @@ pub(crate) struct Criteria<'a> {
 
 impl<'a> Criteria<'a> {
     /// Creates criteria without a campaign. They have no rollout or trigger, and a listed audience is empty.
-    pub fn of_audience(audience: &'a Audience) -> Criteria<'a> {
+    pub(crate) fn of_audience(audience: &'a Audience) -> Criteria<'a> {
         Criteria { audience, campaign: None }
     }
 
@@ -89,7 +89,7 @@ impl<'a> Subject<'a> {
     }
 
     /// Describes the user as they will be once a device has connected with this hello.
-    pub fn connecting(
+    pub(crate) fn connecting(
         id: &'a UserId,
         user: &'a User,
         attach: &'a Attach,
@@ -112,7 +112,7 @@ impl<'a> Subject<'a> {
     }
 
     /// Prepares only these tags, attributes and histories, for a subject that is tested against a single audience.
-    pub fn limited_to(self, names: &BTreeSet<String>, followed: &[EngagementId]) -> Subject<'a> {
+    pub(crate) fn limited_to(self, names: &BTreeSet<String>, followed: &[EngagementId]) -> Subject<'a> {
         Subject { inputs: OnceCell::from(self.prepare(|name| names.contains(name), followed.iter())), ..self }
     }
 
@@ -137,7 +137,7 @@ impl<'a> Subject<'a> {
     }
 
     /// Returns the requirements that the user does not meet. They are checked lazily, in the order of [`Exclusion`].
-    pub fn exclusions(&self, criteria: Criteria<'_>) -> impl Iterator<Item = Exclusion> {
+    pub(crate) fn exclusions(&self, criteria: Criteria<'_>) -> impl Iterator<Item = Exclusion> {
         [Exclusion::Audience, Exclusion::Request, Exclusion::Rollout, Exclusion::Trigger].into_iter().filter(move |exclusion| {
             match exclusion {
                 Exclusion::Audience => !self.is_in_audience(criteria),
@@ -151,7 +151,7 @@ impl<'a> Subject<'a> {
     }
 
     /// Returns whether the user meets all requirements, as far as the user's tags are known.
-    pub fn is_eligible(&self, criteria: Criteria<'_>) -> bool {
+    pub(crate) fn is_eligible(&self, criteria: Criteria<'_>) -> bool {
         self.exclusions(criteria).next().is_none()
     }
 
@@ -180,7 +180,7 @@ impl<'a> Subject<'a> {
     }
 
     /// Returns whether the campaign has no trigger, or its trigger has fired.
-    pub fn is_triggered(&self, campaign: &Campaign) -> bool {
+    pub(crate) fn is_triggered(&self, campaign: &Campaign) -> bool {
         campaign.trigger().is_none() || self.progress(campaign).is_some_and(|progress| progress.has_fired(campaign, self.version))
     }
 
@@ -233,7 +233,7 @@ impl Campaigns {
 
     /// Returns the running campaigns whose trigger the event matches, or `None` if the event was not tested against one
     /// of the triggers that name it.
-    pub fn triggered_by(&self, track: &Track, at: LedgerTime) -> Option<Vec<Arc<Campaign>>> {
+    pub(crate) fn triggered_by(&self, track: &Track, at: LedgerTime) -> Option<Vec<Arc<Campaign>>> {
         let mut matching = Vec::new();
         for campaign in self.active() {
             let names_event = campaign.trigger().filter(|trigger| trigger.event == track.event);
@@ -248,7 +248,7 @@ impl Campaigns {
     }
 
     /// Returns whether a delivery belongs to a campaign with a trigger.
-    pub fn has_trigger(&self, content: &Content) -> bool {
+    pub(crate) fn has_trigger(&self, content: &Content) -> bool {
         content.campaign().is_some() && self.of(content).is_some_and(|stored| stored.snapshot.campaign.trigger().is_some())
     }
 

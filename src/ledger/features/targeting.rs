@@ -100,7 +100,7 @@ impl Targeting {
     }
 
     /// Removes expired entries. `triggers::pass_time` handles the timers of triggers.
-    pub fn pass_time(&mut self, at: LedgerTime) {
+    pub(crate) fn pass_time(&mut self, at: LedgerTime) {
         if self.attributes_due().is_some_and(|due| due <= at) {
             (self.attributes, self.write_times) = Default::default();
         }
@@ -124,7 +124,7 @@ impl Targeting {
     }
 
     /// Adds the state of a merged ID. This user's attributes take precedence.
-    pub fn absorb(&mut self, other: Targeting, version: Version) {
+    pub(crate) fn absorb(&mut self, other: Targeting, version: Version) {
         let updated_at = self.updated_at.max(other.updated_at);
         if version.keeps_write_times() {
             let mut editor = Editor::new(Some(self), updated_at);

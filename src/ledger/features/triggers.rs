@@ -58,13 +58,13 @@ pub(crate) enum Stage {
 
 impl Progress {
     /// Returns whether this entry counts the events of the campaign's current trigger.
-    pub fn is_of(&self, campaign: &Campaign) -> bool {
+    pub(crate) fn is_of(&self, campaign: &Campaign) -> bool {
         self.campaign_number == campaign.number && campaign.trigger().is_some_and(|trigger| trigger.fingerprint() == self.trigger)
     }
 
     /// Returns whether the campaign's current trigger has fired and has not expired. An edit may have raised its count
     /// since.
-    pub fn has_fired(&self, campaign: &Campaign, version: Version) -> bool {
+    pub(crate) fn has_fired(&self, campaign: &Campaign, version: Version) -> bool {
         let is_short = version.requires_eligibility_until_shown() && campaign.trigger().is_some_and(|trigger| self.count < trigger.count);
         self.is_of(campaign) && !is_short && matches!(self.stage, Stage::Ready { .. } | Stage::Delivered { .. })
     }
@@ -136,11 +136,11 @@ impl CountedEvents {
         self.0.drain(..self.0.len().saturating_sub(COUNTED_MAX));
     }
 
-    pub fn absorb(&mut self, other: CountedEvents) {
+    pub(crate) fn absorb(&mut self, other: CountedEvents) {
         other.0.into_iter().for_each(|(at, key)| self.insert(key, at));
     }
 
-    pub fn pass_time(&mut self, at: LedgerTime) {
+    pub(crate) fn pass_time(&mut self, at: LedgerTime) {
         self.0.drain(..self.0.partition_point(|(counted_at, _)| counted_at.plus(DEDUPLICATION) <= at));
     }
 

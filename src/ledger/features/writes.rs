@@ -47,12 +47,12 @@ impl WriteTimes {
         self.ages.is_empty() && self.removals.is_empty()
     }
 
-    pub fn has_removals(&self) -> bool {
+    pub(crate) fn has_removals(&self) -> bool {
         !self.removals.is_empty()
     }
 
     /// Keeps only as many of the newest removals as `earlier` has.
-    pub fn limit_removals(&mut self, earlier: &WriteTimes) {
+    pub(crate) fn limit_removals(&mut self, earlier: &WriteTimes) {
         self.removals = self.removals.iter().take(earlier.removals.len()).copied().collect();
     }
 
@@ -90,7 +90,7 @@ impl<'a> Editor<'a> {
     }
 
     /// Adds the attributes of `other` that are missing here, as far as the limits allow, and then its removals.
-    pub fn absorb(&mut self, other: &'a Targeting) {
+    pub(crate) fn absorb(&mut self, other: &'a Targeting) {
         let ages = other.write_times.ages.iter().copied().chain(std::iter::repeat(0));
         for ((name, value), age) in other.attributes.iter().zip(ages) {
             let written_s = seconds(other.updated_at).saturating_sub(age.into()).min(self.now_s);

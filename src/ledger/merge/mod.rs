@@ -37,7 +37,7 @@ use super::user::{Context, Delivery, Ending, Settled, Spread, User};
 /// Maximum number of items in one [`Part`].
 const PART_COUNT: usize = 64;
 /// Maximum number of IDs merged into one user.
-pub const MERGES_MAX: usize = 256;
+pub(crate) const MERGES_MAX: usize = 256;
 /// How long commands for a merged ID are redirected and the target remembers that ID. Clients should not keep an
 /// unconfirmed ack for longer.
 pub const REDIRECT_RETENTION: Millis = Millis(90 * 24 * 3_600_000);
@@ -184,7 +184,7 @@ pub(crate) struct Merge {
 }
 
 impl Merge {
-    pub fn has_expired(&self, at: LedgerTime) -> bool {
+    pub(crate) fn has_expired(&self, at: LedgerTime) -> bool {
         self.stage == Stage::Over && self.at.plus(REDIRECT_RETENTION) <= at
     }
 

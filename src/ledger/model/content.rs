@@ -176,7 +176,7 @@ impl Content {
         self.group_bytes().map(|group| GroupName::checked(std::str::from_utf8(group).expect("invariant: a group is UTF-8")))
     }
 
-    pub fn group_bytes(&self) -> Option<&[u8]> {
+    pub(crate) fn group_bytes(&self) -> Option<&[u8]> {
         let more = self.more();
         if more & GROUP == 0 {
             return None;
@@ -185,7 +185,7 @@ impl Content {
         Some(&self.0[start + 1..start + 1 + usize::from(self.0[start])])
     }
 
-    pub fn has_show_on(&self) -> bool {
+    pub(crate) fn has_show_on(&self) -> bool {
         self.more() & SHOW_ON != 0
     }
 
@@ -195,7 +195,7 @@ impl Content {
         Condition::parse(std::str::from_utf8(text).ok()?).ok()
     }
 
-    pub fn has_own_window(&self) -> bool {
+    pub(crate) fn has_own_window(&self) -> bool {
         self.has(WINDOW)
     }
 
@@ -220,7 +220,7 @@ impl Content {
         EngagementId::checked(std::str::from_utf8(self.id_bytes()).expect("invariant: an id is UTF-8"))
     }
 
-    pub fn is_of(&self, id: &EngagementId) -> bool {
+    pub(crate) fn is_of(&self, id: &EngagementId) -> bool {
         self.id_bytes() == id.as_bytes()
     }
 
@@ -230,7 +230,7 @@ impl Content {
     }
 
     /// Returns the combined size of the condition, the ID and the payload.
-    pub fn text_bytes(&self) -> usize {
+    pub(crate) fn text_bytes(&self) -> usize {
         self.0.len() - self.text_start()
     }
 

@@ -9,7 +9,7 @@ const SECOND: u64 = 1_000;
 const MINUTE: u64 = 60 * SECOND;
 const HOUR: u64 = 60 * MINUTE;
 /// A day, in ms.
-pub const DAY: u64 = 24 * HOUR;
+pub(crate) const DAY: u64 = 24 * HOUR;
 
 /// Longest unit first.
 const UNITS: [(&str, u64); 5] = [("d", DAY), ("h", HOUR), ("m", MINUTE), ("s", SECOND), ("ms", MS)];
@@ -37,7 +37,7 @@ pub fn parse(text: &str) -> Result<Millis, DurationError> {
 
 /// Formats a duration in the longest unit that gives an integer. The inverse of [`parse`].
 #[must_use]
-pub fn format(span: Millis) -> String {
+pub(crate) fn format(span: Millis) -> String {
     let fits = |unit_ms: u64| span.0 != 0 && span.0.is_multiple_of(unit_ms);
     let (name, unit_ms) = UNITS.into_iter().find(|(_, unit_ms)| fits(*unit_ms)).unwrap_or(("s", SECOND));
     format!("{}{name}", span.0 / unit_ms)

@@ -11,14 +11,14 @@ use super::version::Version;
 use crate::ledger::targeting::condition::Condition;
 
 /// The `kind` of a checklist's payload. The prefix avoids the payloads that apps call `checklist`.
-pub const CHECKLIST_KIND: &str = "engage.checklist";
+pub(crate) const CHECKLIST_KIND: &str = "engage.checklist";
 
 /// Maximum number of steps in an engagement.
-pub const STEPS_MAX: u8 = 100;
+pub(crate) const STEPS_MAX: u8 = 100;
 /// Maximum size of a payload, in bytes of JSON text.
-pub const PAYLOAD_MAX_BYTES: usize = 16 * 1024;
+pub(crate) const PAYLOAD_MAX_BYTES: usize = 16 * 1024;
 /// Maximum size of an ack's data, in bytes of JSON text.
-pub const DATA_MAX_BYTES: usize = 4 * 1024;
+pub(crate) const DATA_MAX_BYTES: usize = 4 * 1024;
 
 /// Content to show to a user once, with the options shared by all of its deliveries.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -108,7 +108,7 @@ impl Engagement {
 
     /// Returns whether rule version 1 can represent all fields.
     #[must_use]
-    pub fn is_as_released(&self) -> bool {
+    pub(crate) fn is_as_released(&self) -> bool {
         self.version() == Version::FIRST
     }
 

@@ -155,7 +155,7 @@ impl DeviceId {
 
     /// Returns the campaign's number if this is the reserved device of a link.
     #[must_use]
-    pub fn link_campaign(&self) -> Option<u64> {
+    pub(crate) fn link_campaign(&self) -> Option<u64> {
         self.as_str().strip_prefix(LINK_DEVICE_PREFIX)?.parse().ok()
     }
 }

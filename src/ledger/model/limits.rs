@@ -74,10 +74,10 @@ impl std::fmt::Debug for HashKey {
 
 /// The number of permanent records that are exempt from [`Settings::records_max`]. Permanent records never expire, so
 /// they would otherwise fill the limit and block all later publishes.
-pub const FOREVER_MAX: usize = 16_384;
+pub(crate) const FOREVER_MAX: usize = 16_384;
 
 /// The default of `limits.outcomes_per_shard`. With this value, only age and size limit the outcomes.
-pub const OUTCOMES_MAX_UNSET: u32 = 50_000;
+pub(crate) const OUTCOMES_MAX_UNSET: u32 = 50_000;
 
 impl Settings {
     /// Returns the limits of a user's replay buffer.

@@ -25,7 +25,7 @@ pub struct InvalidRepeat;
 
 impl Repeats {
     /// Removes the repeated payloads from `commands`. Returns `None` if there are none.
-    pub fn extract(commands: &mut [Command]) -> Option<Repeats> {
+    pub(crate) fn extract(commands: &mut [Command]) -> Option<Repeats> {
         let mut originals = BTreeMap::new();
         let repeat_of = |(copy, command)| {
             let original = *originals.entry(published_payload(command)?).or_insert(copy);
@@ -49,7 +49,7 @@ impl Repeats {
 }
 
 /// Returns the payload of a publish.
-pub fn published_payload(command: &Command) -> Option<&Bytes> {
+pub(crate) fn published_payload(command: &Command) -> Option<&Bytes> {
     if let Command::Publish { engagement, .. } = command { Some(&engagement.payload.0) } else { None }
 }
 

@@ -43,7 +43,7 @@ pub struct FeedState {
 impl FeedState {
     /// Returns the number of retained outcomes after `position`.
     #[must_use]
-    pub fn kept_after(&self, position: u64) -> u64 {
+    pub(crate) fn kept_after(&self, position: u64) -> u64 {
         self.last.saturating_sub(position.max(self.before_oldest))
     }
 

@@ -309,7 +309,7 @@ impl OutcomeLog {
 
     /// Returns the approximate size of the segments in memory and of those in files.
     #[must_use]
-    pub fn packed_bytes(&self) -> (u64, u64) {
+    pub(crate) fn packed_bytes(&self) -> (u64, u64) {
         (self.memory_bytes, self.sealed_bytes - self.memory_bytes)
     }
 
@@ -324,14 +324,14 @@ impl OutcomeLog {
 
     /// Returns the segments that are in files.
     #[must_use]
-    pub fn in_files(&self) -> Vec<Spillable> {
+    pub(crate) fn in_files(&self) -> Vec<Spillable> {
         let in_files = self.numbered_segments().filter(|(_, segment)| !segment.is_in_memory);
         in_files.map(|(before, segment)| Spillable { before, packed: segment.packed().clone() }).collect()
     }
 
     /// Returns the oldest in-memory segments, up to about `bytes_max`.
     #[must_use]
-    pub fn spillable(&self, bytes_max: u64) -> Vec<Spillable> {
+    pub(crate) fn spillable(&self, bytes_max: u64) -> Vec<Spillable> {
         let mut bytes = 0;
         let in_memory = self.numbered_segments().filter(|(_, segment)| segment.is_in_memory).take_while(|(_, segment)| {
             let has_room = bytes < bytes_max;

@@ -4,7 +4,7 @@
 //! outcomes are compressed into segments (`segment`, `dictionary`). [`readers`] tracks named readers.
 
 pub mod outcome;
-pub mod log;
+pub(crate) mod log;
 pub(super) mod segment;
 pub(super) mod dictionary;
-pub mod readers;
+pub(crate) mod readers;

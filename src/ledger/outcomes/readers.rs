@@ -9,9 +9,9 @@ use crate::ledger::model::ids::ReaderName;
 use crate::ledger::model::{LedgerTime, Millis};
 
 /// Maximum number of readers in a cluster.
-pub const READERS_MAX: usize = 64;
+pub(crate) const READERS_MAX: usize = 64;
 /// A reader that has not reported its position for this long no longer extends retention.
-pub const READER_SILENT_MAX: Millis = Millis(30 * 24 * 3_600_000);
+pub(crate) const READER_SILENT_MAX: Millis = Millis(30 * 24 * 3_600_000);
 
 /// A named reader of one shard's outcomes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -62,7 +62,7 @@ impl VisitorShare {
         VisitorShare { count: self.count + other.count, bytes: self.bytes + other.bytes }
     }
 
-    pub fn minus(self, other: VisitorShare) -> VisitorShare {
+    pub(crate) fn minus(self, other: VisitorShare) -> VisitorShare {
         VisitorShare { count: self.count - other.count, bytes: self.bytes - other.bytes }
     }
 }
@@ -115,7 +115,7 @@ impl Segment {
     }
 
     /// Returns a copy backed by `packed`, which holds the same bytes in a file.
-    pub fn spilled(&self, packed: Bytes) -> Segment {
+    pub(crate) fn spilled(&self, packed: Bytes) -> Segment {
         debug_assert_eq!(self.packed, packed, "a spilled segment has the same bytes");
         Segment { packed, is_in_memory: false, ..self.clone() }
     }
@@ -127,7 +127,7 @@ impl Segment {
 
     /// Returns whether the segment may contain outcomes of the user. It can give false positives, but no false
     /// negatives.
-    pub fn may_contain(&self, user: &UserId) -> bool {
+    pub(crate) fn may_contain(&self, user: &UserId) -> bool {
         self.users.binary_search(&first_bits(user)).is_ok() && self.users_apart.binary_search(&last_bits(user)).is_ok()
     }
 

@@ -64,7 +64,7 @@ pub fn first_error(json: &str, names: &[String]) -> Option<(String, PlaceholderE
 
 /// Returns the path and the name of each placeholder in a text or link that `names` does not list.
 #[must_use]
-pub fn unlisted(json: &str, names: &[String]) -> Vec<(String, String)> {
+pub(crate) fn unlisted(json: &str, names: &[String]) -> Vec<(String, String)> {
     let (templates, mut found) = (Templates::scan(json), Vec::new());
     for template in templates.all.iter().filter(|template| templates.usage(template) != Usage::Setting) {
         let unlisted = placeholders(&template.text, Usage::Text, |name| !names.iter().any(|listed| listed == name));
@@ -75,7 +75,7 @@ pub fn unlisted(json: &str, names: &[String]) -> Vec<(String, String)> {
 
 /// Turns a personalised offer or update into a plain one.
 #[must_use]
-pub fn resolve(action: Action) -> Action {
+pub(crate) fn resolve(action: Action) -> Action {
     match action {
         Action::Offer(mut offer) => {
             if let Some(values) = offer.values.take() {

@@ -66,7 +66,7 @@ impl Ledger {
 
     /// Returns the edition and the totals of each campaign.
     #[must_use]
-    pub fn campaign_copies(&self, scope: CatalogScope) -> Vec<CampaignCopy> {
+    pub(crate) fn campaign_copies(&self, scope: CatalogScope) -> Vec<CampaignCopy> {
         self.campaigns.stored_in(scope).map(|stored| CampaignCopy::of(&stored.snapshot.campaign, stored.totals())).collect()
     }
 

@@ -29,7 +29,7 @@ impl Ledger {
 
     /// Returns the next due time of one user.
     #[must_use]
-    pub fn user_next_due(&self, user: &UserId) -> Option<LedgerTime> {
+    pub(crate) fn user_next_due(&self, user: &UserId) -> Option<LedgerTime> {
         self.known(user)?.due
     }
 
@@ -62,7 +62,7 @@ impl Ledger {
 
     /// Returns the number of users with a merge in progress, plus the number of pending duplicates.
     #[must_use]
-    pub fn merging_count(&self) -> usize {
+    pub(crate) fn merging_count(&self) -> usize {
         self.merging.len() + self.campaigns.collection.pending_duplicates.len()
     }
 

@@ -18,19 +18,19 @@ impl Ledger {
 
     /// Returns whether the response store was reported as full.
     #[must_use]
-    pub fn is_response_store_full(&self) -> bool {
+    pub(crate) fn is_response_store_full(&self) -> bool {
         self.campaigns.collection.is_full
     }
 
     /// Returns whether the response store was reported as too full for visitors.
     #[must_use]
-    pub fn blocks_visitor_responses(&self) -> bool {
+    pub(crate) fn blocks_visitor_responses(&self) -> bool {
         self.campaigns.collection.blocks_visitors
     }
 
     /// Returns the number of each stored campaign, and whether it collects responses.
     #[must_use]
-    pub fn collecting_campaigns(&self, scope: CatalogScope) -> Vec<(u64, bool)> {
+    pub(crate) fn collecting_campaigns(&self, scope: CatalogScope) -> Vec<(u64, bool)> {
         self.campaigns.collecting(scope).collect()
     }
 

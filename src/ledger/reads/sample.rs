@@ -81,7 +81,7 @@ pub struct MemberPage {
 }
 
 /// Maximum number of users that one [`MemberQuery`] tests.
-pub const TESTED_MAX: usize = 10_000;
+pub(crate) const TESTED_MAX: usize = 10_000;
 
 /// A shard's users at one time. It shares its memory with the ledger, and is read without the ledger's lock.
 pub struct Population {

@@ -7,14 +7,14 @@ use crate::ledger::storage::snapshot::View;
 
 /// Ranks a match: 0 if the ID starts with `part`, 1 if it contains it, `None` otherwise. `part` must be lower case.
 #[must_use]
-pub fn rank(id: &UserId, part: &str) -> Option<usize> {
+pub(crate) fn rank(id: &UserId, part: &str) -> Option<usize> {
     id.as_str().to_lowercase().find(part).map(|position| position.min(1))
 }
 
 impl View {
     /// Returns the first `limit` users whose IDs contain `part`, ordered by [`rank`] and then by ID.
     #[must_use]
-    pub fn users_with(&self, part: &str, limit: usize) -> Vec<UserId> {
+    pub(crate) fn users_with(&self, part: &str, limit: usize) -> Vec<UserId> {
         let part = part.to_lowercase();
         let mut first = BTreeSet::new();
         for stored in self.users.iter() {

@@ -80,7 +80,7 @@ impl AttributeUsage {
 
     /// Drops the rarest names and values beyond the limits.
     #[must_use]
-    pub fn within_limits(self) -> AttributeUsage {
+    pub(crate) fn within_limits(self) -> AttributeUsage {
         let mut names = Vec::from_iter(self.by_name);
         let mut is_truncated = self.is_truncated || names.len() > NAMES_MAX;
         names.sort_by_key(|(_, usage)| Reverse(usage.user_count));

@@ -16,7 +16,7 @@ use crate::ledger::model::engagement::hash_of;
 use crate::ledger::model::{EngagementId, LedgerTime, UserId};
 
 /// Maximum number of deletions in one command.
-pub const DELETIONS_MAX: usize = 64;
+pub(crate) const DELETIONS_MAX: usize = 64;
 
 /// A stored response that is to be deleted. It has no answers, because it is written to the log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -14,7 +14,7 @@ use crate::ledger::targeting::attributes::{Scalar, Value};
 use crate::ledger::targeting::condition::{Condition, Inputs};
 
 /// The prefix of the names that refer to answers. All other names refer to attributes.
-pub const ANSWER_PREFIX: &str = "answer.";
+pub(crate) const ANSWER_PREFIX: &str = "answer.";
 /// The name of a response's state.
 pub(crate) const STATE: &str = "$state";
 /// Limits on the results that a [`Matcher`] remembers, and on the size of the values for each.

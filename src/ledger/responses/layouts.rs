@@ -134,7 +134,7 @@ impl Layouts {
     }
 
     /// Adds a campaign's current layout, which is missing if the campaign was saved under older rules.
-    pub fn record_current(&mut self, campaign: &Campaign) {
+    pub(crate) fn record_current(&mut self, campaign: &Campaign) {
         self.record_layout(read(&campaign.spec().engagement.payload), campaign.content_revision, campaign.created_at);
     }
 

@@ -13,11 +13,11 @@
 //!   `topics` sorts comments.
 
 pub mod deletion;
-pub mod import;
-pub mod query;
+pub(crate) mod import;
+pub(crate) mod query;
 pub mod questions;
 pub mod layouts;
-pub mod pairing;
+pub(crate) mod pairing;
 pub mod question_map;
 pub mod filter;
 mod rule_checks;
@@ -183,7 +183,7 @@ impl ResponseRecord {
 
     /// Returns whether the record changed at or after `since`. Without a time, every record did.
     #[must_use]
-    pub fn is_changed_since(&self, since: Option<LedgerTime>) -> bool {
+    pub(crate) fn is_changed_since(&self, since: Option<LedgerTime>) -> bool {
         since.is_none_or(|since| self.changed_at.max(self.at) >= since)
     }
 }

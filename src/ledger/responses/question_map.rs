@@ -128,7 +128,7 @@ impl MappedSpan {
         MappedSpan { first_revision: span.first_revision, saved_at: span.saved_at, main, variants: Vec::new() }
     }
 
-    pub fn layout_of(&self, variant: Option<&VariantId>) -> &MappedLayout {
+    pub(crate) fn layout_of(&self, variant: Option<&VariantId>) -> &MappedLayout {
         self.variants.iter().find(|(id, _)| Some(id) == variant).map_or(&self.main, |(_, layout)| layout)
     }
 }
@@ -187,12 +187,6 @@ impl QuestionMap {
             spans: vec![span],
             topics: None,
         }
-    }
-
-    /// Returns whether the campaign has had more than one layout.
-    #[must_use]
-    pub fn is_edited(&self) -> bool {
-        self.spans.len() > 1
     }
 
     /// Returns the approximate memory use.

@@ -117,13 +117,13 @@ impl Question {
 
     /// Returns whether this stands for the buttons of a message.
     #[must_use]
-    pub fn is_buttons(&self) -> bool {
+    pub(crate) fn is_buttons(&self) -> bool {
         matches!(self.kind, QuestionKind::Number { score: None, .. })
     }
 
     /// Returns whether a campaign's `remember` may name this question.
     #[must_use]
-    pub fn can_be_remembered(&self) -> bool {
+    pub(crate) fn can_be_remembered(&self) -> bool {
         matches!(self.kind, QuestionKind::Number { .. } | QuestionKind::One(_))
     }
 

@@ -21,9 +21,9 @@ use crate::ledger::model::{LedgerTime, State};
 use crate::ledger::targeting::recorded::EVENT_PREFIX;
 
 /// Maximum number of attribute names that a summary lists.
-pub const ATTRIBUTES_MAX: usize = 100;
+pub(crate) const ATTRIBUTES_MAX: usize = 100;
 /// The answer that holds the language of a survey.
-pub const BY_LANGUAGE: &str = "$lang";
+pub(crate) const BY_LANGUAGE: &str = "$lang";
 /// The name of a response's variant, for grouping and in filters.
 pub const BY_VARIANT: &str = "$variant";
 const DAY_MS: u64 = 86_400_000;

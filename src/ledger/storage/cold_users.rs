@@ -74,7 +74,7 @@ impl ColdUser {
     }
 
     /// Returns the user's entry in a snapshot of the newest format, without deserializing the user.
-    pub fn snapshot_entry(&self) -> Vec<u8> {
+    pub(crate) fn snapshot_entry(&self) -> Vec<u8> {
         let mut bytes = append(&self.id, Vec::with_capacity(self.bytes() + ENTRY_OVERHEAD_BYTES));
         bytes.extend_from_slice(&self.user[..self.due_offset]);
         let mut bytes = append(&self.due, bytes);
@@ -92,7 +92,7 @@ impl ColdUser {
     }
 
     /// Returns the user's entry for the expiry index.
-    pub fn due_entry(&self) -> Option<(LedgerTime, UserId)> {
+    pub(crate) fn due_entry(&self) -> Option<(LedgerTime, UserId)> {
         Some((self.due?, self.id.clone()))
     }
 
@@ -172,7 +172,7 @@ impl ColdUsers {
     }
 
     /// Returns whether a user can be appended. The chunk's entry in the expiry index must stay the same.
-    pub fn can_append(&self, due: Option<LedgerTime>) -> bool {
+    pub(crate) fn can_append(&self, due: Option<LedgerTime>) -> bool {
         let has_capacity = self.hashes.len() < COUNT_MAX && self.tail_count < TAIL_COUNT_MAX && self.tail.len() < TAIL_BYTES_MAX;
         has_capacity && due.is_none_or(|due| self.due.is_some_and(|earliest| earliest < due))
     }
@@ -197,7 +197,7 @@ impl ColdUsers {
     }
 
     /// Returns whether the chunk is small or sparse enough to be repacked.
-    pub fn is_sparse(&self) -> bool {
+    pub(crate) fn is_sparse(&self) -> bool {
         self.count() < COUNT_MIN.max(self.hashes.len() / 2)
     }
 
@@ -229,7 +229,7 @@ impl ColdUsers {
     }
 
     /// Returns whether the chunk may contain the user. It can give false positives, but no false negatives.
-    pub fn may_contain(&self, id: &UserId) -> bool {
+    pub(crate) fn may_contain(&self, id: &UserId) -> bool {
         let hash = short_hash(id);
         self.hashes.iter().enumerate().any(|(index, other)| *other == hash && !self.is_removed(index))
     }
@@ -257,7 +257,7 @@ impl ColdUsers {
     }
 
     /// Returns the expiry index entry of the remaining user that is due first.
-    pub fn first_due(&self) -> Option<(LedgerTime, UserId)> {
+    pub(crate) fn first_due(&self) -> Option<(LedgerTime, UserId)> {
         self.first_due_of(&self.unpack())
     }
 

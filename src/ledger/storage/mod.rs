@@ -12,5 +12,5 @@ mod cold_users;
 mod encoding;
 pub(super) mod due_index;
 pub(super) mod sign_outs;
-pub mod notes;
+pub(crate) mod notes;
 pub mod snapshot;

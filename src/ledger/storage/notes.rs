@@ -10,7 +10,7 @@ use crate::ledger::model::Payload;
 use crate::ledger::model::ids::NoteName;
 
 /// Maximum number of notes in a shard.
-pub const NOTES_MAX: usize = 64;
+pub(crate) const NOTES_MAX: usize = 64;
 
 /// An opaque value with its revision.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,7 +22,7 @@ pub struct Note {
 
 /// A shard's notes, by name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Notes {
+pub(crate) struct Notes {
     last_revision: u64,
     by_name: BTreeMap<NoteName, Note>,
 }

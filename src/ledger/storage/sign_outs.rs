@@ -85,7 +85,7 @@ impl ErasedSignOuts {
     }
 
     /// Removes a batch of expired entries.
-    pub fn pass_time(&mut self, at: LedgerTime) {
+    pub(crate) fn pass_time(&mut self, at: LedgerTime) {
         for _ in 0..EXPIRED_MAX {
             if self.next_due().is_none_or(|due| due > at) {
                 return;

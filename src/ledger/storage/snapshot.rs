@@ -90,14 +90,14 @@ impl View {
     /// Adds `by` to all outcome sequence numbers. Use this for a copy that will diverge from the original, so that
     /// their cursors cannot be confused.
     #[must_use]
-    pub fn with_outcomes_moved(mut self, by: u64) -> View {
+    pub(crate) fn with_outcomes_moved(mut self, by: u64) -> View {
         self.outcomes.renumber(self.outcomes.before_oldest().saturating_add(by));
         self
     }
 
     /// Replaces the text of each note for which `new_text` returns a value.
     #[must_use]
-    pub fn with_notes(mut self, new_text: impl Fn(&NoteName, &Payload) -> Option<Payload>) -> View {
+    pub(crate) fn with_notes(mut self, new_text: impl Fn(&NoteName, &Payload) -> Option<Payload>) -> View {
         self.notes.rewrite(new_text);
         self
     }

@@ -91,7 +91,7 @@ impl Store {
     }
 
     /// Looks up a hot user.
-    pub fn hot(&self, user: &UserId) -> Option<&User> {
+    pub(crate) fn hot(&self, user: &UserId) -> Option<&User> {
         self.buckets[bucket_of(user)].hot.get(user).map(Arc::as_ref)
     }
 
@@ -146,7 +146,7 @@ impl Store {
     }
 
     /// Counts the user as a candidate for [`Store::pack`] if it is idle.
-    pub fn mark_packable(&mut self, user: &UserId) {
+    pub(crate) fn mark_packable(&mut self, user: &UserId) {
         let bucket = &mut self.buckets[bucket_of(user)];
         if bucket.hot.get(user).is_some_and(|user| user.is_packable()) {
             Arc::make_mut(bucket).packable += 1;
@@ -155,7 +155,7 @@ impl Store {
     }
 
     /// Returns whether enough users are packable to justify a call to [`Store::pack`].
-    pub fn needs_packing(&self) -> bool {
+    pub(crate) fn needs_packing(&self) -> bool {
         self.packable > self.count / PACKABLE_RATIO
     }
 
@@ -163,7 +163,7 @@ impl Store {
     ///
     /// The limit prevents a stall when a campaign ends for many users at the same time. Visiting buckets in turn also
     /// lets candidates accumulate, so that existing chunks are repacked less often.
-    pub fn pack(&mut self) -> Dues {
+    pub(crate) fn pack(&mut self) -> Dues {
         let (mut dues, mut packed_count) = (Dues::default(), 0);
         for turn in 0..BUCKETS {
             self.next = (self.next + 1) % BUCKETS;
@@ -189,7 +189,7 @@ impl Store {
     }
 
     /// Packs one user immediately, if it is idle. The caller must have marked it with [`Store::mark_packable`].
-    pub fn pack_user(&mut self, id: &UserId) -> Option<Dues> {
+    pub(crate) fn pack_user(&mut self, id: &UserId) -> Option<Dues> {
         let bucket = &mut self.buckets[bucket_of(id)];
         bucket.hot.get(id).filter(|user| user.is_packable())?;
         let bucket = Arc::make_mut(bucket);
@@ -204,7 +204,7 @@ impl Store {
     }
 
     /// Adds new users without ever making them hot. This is fastest if they are in the order of [`Store::iter`].
-    pub fn insert_cold(&mut self, cold_users: Vec<ColdUser>) -> Dues {
+    pub(crate) fn insert_cold(&mut self, cold_users: Vec<ColdUser>) -> Dues {
         self.count += cold_users.len();
         let mut by_bucket = BTreeMap::<usize, Vec<ColdUser>>::new();
         for cold_user in cold_users {
@@ -219,7 +219,7 @@ impl Store {
     }
 
     /// Applies `change` to every user, hot or cold.
-    pub fn change_all(&mut self, carry: Millis, mut change: impl FnMut(&mut User)) {
+    pub(crate) fn change_all(&mut self, carry: Millis, mut change: impl FnMut(&mut User)) {
         for bucket in self.buckets.iter_mut().filter(|bucket| !bucket.is_empty()) {
             let bucket = Arc::make_mut(bucket);
             bucket.hot.values_mut().for_each(|user| change(Arc::make_mut(user)));
@@ -235,7 +235,7 @@ impl Store {
     }
 
     /// Iterates over the users after `after`, or over all users, in the order of [`Store::iter`].
-    pub fn iter_after<'a>(&'a self, after: Option<&'a UserId>) -> impl Iterator<Item = KnownUser<'a>> {
+    pub(crate) fn iter_after<'a>(&'a self, after: Option<&'a UserId>) -> impl Iterator<Item = KnownUser<'a>> {
         let first = after.map_or(0, bucket_of);
         let rest = self.buckets[first + 1..].iter().filter(|bucket| !bucket.is_empty()).flat_map(|bucket| bucket.iter_after(None));
         self.buckets[first].iter_after(after).chain(rest)
@@ -247,7 +247,7 @@ impl Store {
     }
 
     /// Iterates over the users of each bucket. Each bucket is a random sample of the users.
-    pub fn buckets(&self) -> impl Iterator<Item = impl Iterator<Item = KnownUser<'_>>> {
+    pub(crate) fn buckets(&self) -> impl Iterator<Item = impl Iterator<Item = KnownUser<'_>>> {
         self.buckets.iter().map(|bucket| bucket.iter_after(None))
     }
 
@@ -257,12 +257,12 @@ impl Store {
     }
 
     /// Iterates over the hot users.
-    pub fn iter_hot(&self) -> impl Iterator<Item = (&UserId, &User)> {
+    pub(crate) fn iter_hot(&self) -> impl Iterator<Item = (&UserId, &User)> {
         self.buckets.iter().flat_map(|bucket| &bucket.hot).map(|(id, user)| (id, user.as_ref()))
     }
 
     /// Returns all entries that the expiry index should contain.
-    pub fn dues(&self) -> Dues {
+    pub(crate) fn dues(&self) -> Dues {
         let hot = self.iter_hot().filter_map(|(id, user)| Some((user.due?, id.clone())));
         let cold = self.buckets.iter().flat_map(|bucket| &bucket.cold).filter_map(ColdUsers::first_due);
         Dues { over: Vec::new(), new: hot.chain(cold).collect() }

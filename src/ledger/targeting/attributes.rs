@@ -12,11 +12,11 @@ use super::number::Number;
 use super::tags::Tags;
 
 /// Maximum number of attributes of one user.
-pub const ATTRIBUTES_MAX: usize = 64;
+pub(crate) const ATTRIBUTES_MAX: usize = 64;
 /// Maximum size of one user's attributes, as compact JSON.
-pub const ATTRIBUTES_MAX_BYTES: usize = 4 * 1024;
+pub(crate) const ATTRIBUTES_MAX_BYTES: usize = 4 * 1024;
 /// Maximum length of an attribute's name.
-pub const NAME_MAX_BYTES: usize = 128;
+pub(crate) const NAME_MAX_BYTES: usize = 128;
 /// The sizes of an attribute and of a list item, without their texts. They are constants because replicas of different
 /// releases must count the same bytes.
 const ATTRIBUTE_BYTES: usize = 40;
@@ -110,7 +110,7 @@ pub enum AttributesError {
 impl AttributesError {
     /// Returns the broken rule, worded to follow a field name.
     #[must_use]
-    pub fn requirement(&self) -> String {
+    pub(crate) fn requirement(&self) -> String {
         match self {
             AttributesError::Name => format!("must have names of 1 to {NAME_MAX_BYTES} bytes without control characters"),
             AttributesError::Value(_) => {
@@ -125,7 +125,7 @@ impl AttributesError {
 
 /// Returns whether `name` can name an attribute.
 #[must_use]
-pub fn is_name(name: &str) -> bool {
+pub(crate) fn is_name(name: &str) -> bool {
     (1..=NAME_MAX_BYTES).contains(&name.len()) && !name.chars().any(char::is_control)
 }
 
@@ -201,7 +201,7 @@ impl AttributePatch {
 
     /// Returns the approximate memory use in addition to [`AttributePatch::bytes`].
     #[must_use]
-    pub fn overhead_bytes(&self) -> usize {
+    pub(crate) fn overhead_bytes(&self) -> usize {
         // A long name or text has its own allocation.
         const PADDING_BYTES: usize = 24;
         size_of_val(&*self.0) + self.0.len() * PADDING_BYTES

@@ -9,11 +9,11 @@ use super::attributes::Attributes;
 use super::condition::Condition;
 
 /// Maximum number of keys in a device's context.
-pub const CONTEXT_KEYS_MAX: usize = 8;
+pub(crate) const CONTEXT_KEYS_MAX: usize = 8;
 /// Maximum size of a device's context, as compact JSON.
-pub const CONTEXT_MAX_BYTES: usize = 256;
+pub(crate) const CONTEXT_MAX_BYTES: usize = 256;
 /// Maximum size of a `show_on` condition. It is small because that of a direct publish is parsed for every evaluation.
-pub const SHOW_ON_MAX_BYTES: usize = 1024;
+pub(crate) const SHOW_ON_MAX_BYTES: usize = 1024;
 
 /// The default context. As a condition, it is the default `show_on` of a tour or checklist.
 const WEB: &str = r#"{"platform":"web"}"#;
@@ -35,7 +35,7 @@ impl DeviceContext {
 
     /// Returns whether this is the default context.
     #[must_use]
-    pub fn is_default(&self) -> bool {
+    pub(crate) fn is_default(&self) -> bool {
         self.0.is_empty()
     }
 

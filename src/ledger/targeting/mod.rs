@@ -4,7 +4,7 @@
 //! A [`trigger`] delays a campaign until the user has sent enough matching events. Their properties are dropped,
 //! unless they are [`recorded`].
 
-pub mod number;
+pub(crate) mod number;
 pub mod attributes;
 pub mod tags;
 pub mod condition;

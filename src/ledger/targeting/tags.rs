@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::ledger::model::Payload;
 
 /// Maximum combined size of all keys and values.
-pub const TAGS_MAX_BYTES: usize = 1024;
+pub(crate) const TAGS_MAX_BYTES: usize = 1024;
 /// Separates a key from its value. Neither can contain it, because it is a control character.
 const KEY_SEPARATOR: char = '\u{1f}';
 /// Terminates a value.

@@ -55,7 +55,7 @@ impl Event {
 
     /// Tests the event against the triggers that name it.
     #[must_use]
-    pub fn evaluate<'a>(
+    pub(crate) fn evaluate<'a>(
         &self,
         triggers: impl IntoIterator<Item = &'a Trigger>,
         now: LedgerTime,

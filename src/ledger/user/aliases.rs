@@ -54,7 +54,7 @@ impl User {
     }
 
     /// Resolves a key that `device` sent to the window of the remaining copy. Returns `None` if no alias applies.
-    pub fn resolve_alias(&self, id: &EngagementId, window: WindowId, device: &DeviceId) -> Option<WindowId> {
+    pub(crate) fn resolve_alias(&self, id: &EngagementId, window: WindowId, device: &DeviceId) -> Option<WindowId> {
         let keys = &self.profile.as_ref().filter(|_| self.has_key_alias(id, window))?.key_aliases;
         if mutant!(OtherKeyForAllDevices) {
             return last_alias(keys, id, window);

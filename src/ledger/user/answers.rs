@@ -81,18 +81,18 @@ impl Delivery {
     }
 
     /// Returns whether the data last came from a device other than `device`.
-    pub fn has_data_from_another(&self, device: &DeviceId) -> bool {
+    pub(crate) fn has_data_from_another(&self, device: &DeviceId) -> bool {
         self.source.as_ref().is_some_and(|source| source.device != *device)
     }
 
     /// Returns the revision that the data belongs to.
-    pub fn data_revision(&self) -> u64 {
+    pub(crate) fn data_revision(&self) -> u64 {
         self.source.as_ref().map_or_else(|| self.sent_revision(), |source| source.revision)
     }
 
     /// Stores the data of an ack or dismiss, unless it is stale. Returns whether the data was accepted. Call this before
     /// advancing the step.
-    pub fn accept_data(&mut self, context: &Context<'_>, device: &DeviceId, ack: &Ack, step: u8) -> bool {
+    pub(crate) fn accept_data(&mut self, context: &Context<'_>, device: &DeviceId, ack: &Ack, step: u8) -> bool {
         if !context.settings.version.keeps_offline_answers() {
             return ack.data.as_ref().map(|data| self.set_data(data)).is_some();
         }
@@ -114,7 +114,7 @@ impl Delivery {
     }
 
     /// Describes the data for the delivery's settled record.
-    pub fn settled_data(&self) -> SettledData {
+    pub(crate) fn settled_data(&self) -> SettledData {
         SettledData {
             hash: self.data().map_or(0, hash_of),
             step: self.data_step(),
@@ -156,14 +156,14 @@ impl Settled {
     }
 
     /// Takes over the data of the copy that a merge replaces with this record, if both copies share one response.
-    pub fn inherit_data(&mut self, replaced: &Settled) {
+    pub(crate) fn inherit_data(&mut self, replaced: &Settled) {
         if replaced.window == self.window && replaced.data_step() > self.data_step() && self.data.is_some() {
             self.data = replaced.data;
         }
     }
 
     /// Returns whether late answers apply: the delivery was not completed or reset, nor its campaign deleted or archived.
-    pub fn takes_late_answers(&self, campaigns: &Campaigns, version: Version) -> bool {
+    pub(crate) fn takes_late_answers(&self, campaigns: &Campaigns, version: Version) -> bool {
         let campaign = campaigns.get(&self.id).filter(|campaign| campaign.keeps_user_state());
         let has_campaign =
             campaign.is_some_and(|campaign| self.campaign_delivery.is_none_or(|past| past.campaign_number == campaign.number));
@@ -175,7 +175,7 @@ impl Settled {
 impl User {
     /// Stores the data of an ack or dismiss for a settled delivery, if the delivery has no data or only data of a lower
     /// step. Returns the record, which is updated in that case.
-    pub fn store_late_answer(&mut self, context: &mut Context<'_>, record: Settled, device: &DeviceId, ack: &Ack) -> Settled {
+    pub(crate) fn store_late_answer(&mut self, context: &mut Context<'_>, record: Settled, device: &DeviceId, ack: &Ack) -> Settled {
         let (Some(data), Ok(step)) = (&ack.data, u8::try_from(ack.step)) else { return record };
         if record.is_deleted() {
             hooks::on_answer_after_deletion(context, &record);

@@ -16,7 +16,7 @@ pub(crate) struct Candidate {
 }
 
 impl Candidate {
-    pub fn take_slot(&mut self, delivery: &Delivery) {
+    pub(crate) fn take_slot(&mut self, delivery: &Delivery) {
         self.free_slots -= 1;
         self.awaited_count -= usize::from(delivery.waiting_requester() == Some(&self.device));
     }
@@ -47,7 +47,7 @@ impl User {
     }
 
     /// Returns the index of the first candidate that the delivery can be offered to now.
-    pub fn find_candidate(&self, candidates: &[Candidate], delivery: &Delivery, context: &Context<'_>) -> Option<usize> {
+    pub(crate) fn find_candidate(&self, candidates: &[Candidate], delivery: &Delivery, context: &Context<'_>) -> Option<usize> {
         let has_capacity = |candidate: &Candidate| candidate.can_hold(delivery);
         let is_due = !delivery.is_waiting(context.at) && !delivery.is_overdue(context.at);
         if !is_due || !delivery.may_be_offered() || !candidates.iter().any(has_capacity) {
@@ -70,12 +70,12 @@ impl User {
     }
 
     /// Returns whether every former holder is attached and will receive its withdraw. A device on a lease may miss it.
-    pub fn is_off_other_screens(&self, delivery: &Delivery) -> bool {
+    pub(crate) fn is_off_other_screens(&self, delivery: &Delivery) -> bool {
         mutant!(WithdrawNotAwaited) || delivery.former().iter().all(|device| self.devices.get(device).is_none_or(Device::is_attached))
     }
 
     /// Returns the holder that must give the delivery up to a visible device.
-    pub fn hidden_holder(&self, delivery: &Delivery, context: &Context<'_>) -> Option<&Device> {
+    pub(crate) fn hidden_holder(&self, delivery: &Delivery, context: &Context<'_>) -> Option<&Device> {
         // A delivery whose window has closed stays, because it could not be offered to another device.
         let may_move = delivery.is_single_holder() && !delivery.is_overdue(context.at);
         let holder = self.devices.get(&delivery.holders().first().filter(|_| may_move)?.device)?;

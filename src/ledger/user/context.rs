@@ -80,7 +80,7 @@ impl Context<'_> {
     }
 
     /// Tells a connection to take a delivery off its screen.
-    pub fn send_withdraw(&mut self, connection: ConnectionId, delivery: &Delivery, reason: WithdrawReason) {
+    pub(crate) fn send_withdraw(&mut self, connection: ConnectionId, delivery: &Delivery, reason: WithdrawReason) {
         self.send(connection, Action::Withdraw { id: delivery.id(), window: delivery.window, reason, at: self.at });
     }
 
@@ -103,17 +103,17 @@ impl Context<'_> {
     }
 
     /// Returns the number of the only campaign that `device` has access to, if it is a link's.
-    pub fn link_campaign(&self, device: &DeviceId) -> Option<u64> {
+    pub(crate) fn link_campaign(&self, device: &DeviceId) -> Option<u64> {
         device.link_campaign().filter(|_| self.settings.version.has_links())
     }
 
     /// Registers a window ID issued by another shard, so that this shard never issues the same ID.
-    pub fn reserve_window_id(&mut self, window: WindowId) {
+    pub(crate) fn reserve_window_id(&mut self, window: WindowId) {
         *self.last_window = window.max(*self.last_window);
     }
 
     /// Issues a new window ID.
-    pub fn next_window(&mut self) -> WindowId {
+    pub(crate) fn next_window(&mut self) -> WindowId {
         *self.last_window = WindowId::next(*self.last_window, self.at);
         *self.last_window
     }

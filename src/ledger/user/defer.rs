@@ -42,7 +42,7 @@ impl User {
     }
 
     /// Returns an attached holder that may resume the delivery now, with its connection and request number.
-    pub fn next_grant(&self, context: &Context<'_>, delivery: &Delivery) -> Option<(DeviceId, ConnectionId, u32)> {
+    pub(crate) fn next_grant(&self, context: &Context<'_>, delivery: &Delivery) -> Option<(DeviceId, ConnectionId, u32)> {
         let ready = delivery.holders().iter().find_map(|holder| {
             let request = holder.awaited_grant()?;
             Some((holder.device.clone(), self.devices.connection_of(&holder.device)?, request))

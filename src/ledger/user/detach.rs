@@ -52,7 +52,7 @@ impl User {
     }
 
     /// Puts every device on a lease after a takeover. Connections may be gone, so each must reattach in that time.
-    pub fn start_leases(&mut self, at: LedgerTime, lease: Millis) {
+    pub(crate) fn start_leases(&mut self, at: LedgerTime, lease: Millis) {
         // Otherwise the waiting deliveries would go to whichever device reattaches first.
         if let Some(used_last) = self.devices.used_last().map(|device| device.id.clone()) {
             self.start_grace_period(at, &used_last);
@@ -61,7 +61,7 @@ impl User {
     }
 
     /// Extends all running leases to `until`. Returns whether there were any.
-    pub fn renew_leases(&mut self, until: LedgerTime) -> bool {
+    pub(crate) fn renew_leases(&mut self, until: LedgerTime) -> bool {
         let mut any = false;
         for device in self.devices.iter_mut().filter(|device| !device.is_attached()) {
             device.lease_until = Some(until);
@@ -71,7 +71,7 @@ impl User {
     }
 
     /// Removes a device and releases its deliveries.
-    pub fn drop_device(&mut self, device: &DeviceId) {
+    pub(crate) fn drop_device(&mut self, device: &DeviceId) {
         self.devices.remove(device);
         self.buffer.release(device);
     }

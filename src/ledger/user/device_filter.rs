@@ -36,7 +36,7 @@ impl DeviceFilter {
     }
 
     /// Like [`DeviceFilter::of`], and follows the delivery's request, which may come from the campaign's link.
-    pub fn of_delivery(delivery: &Delivery, context: &Context<'_>) -> DeviceFilter {
+    pub(crate) fn of_delivery(delivery: &Delivery, context: &Context<'_>) -> DeviceFilter {
         DeviceFilter {
             link: delivery.content.campaign().filter(|_| delivery.is_requested),
             request: delivery.request.clone(),
@@ -54,7 +54,7 @@ impl DeviceFilter {
         mutant!(ShowOnIgnored) || self.show_on.as_ref().is_none_or(|show_on| show_on.matches(&self.inputs(device)))
     }
 
-    pub fn selects(&self, device: &Device) -> bool {
+    pub(crate) fn selects(&self, device: &Device) -> bool {
         match &self.request {
             Some(request) if device.is_link || self.is_on_demand => request.device == device.id,
             None if self.is_on_demand => false,
@@ -64,7 +64,7 @@ impl DeviceFilter {
     }
 
     /// Returns whether any attached device matches.
-    pub fn accepts_any(&self, devices: &Devices) -> bool {
+    pub(crate) fn accepts_any(&self, devices: &Devices) -> bool {
         devices.iter().any(|device| device.is_attached() && self.selects(device))
     }
 
@@ -83,7 +83,7 @@ impl DeviceFilter {
 
 impl Campaigns {
     /// Returns the filter for the devices that may be offered a campaign.
-    pub fn device_filter(&self, id: &EngagementId, at: LedgerTime, version: Version) -> DeviceFilter {
+    pub(crate) fn device_filter(&self, id: &EngagementId, at: LedgerTime, version: Version) -> DeviceFilter {
         let show_on = self.by_id.get(id).and_then(|stored| {
             stored.show_on.clone().or_else(|| (version.knows_checklists() && stored.has_kind(&[CHECKLIST_KIND])).then(web_only))
         });

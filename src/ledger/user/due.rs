@@ -8,7 +8,7 @@ use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 
 impl User {
     /// Runs all work that is due at the context's time. Makes no offers; the caller runs `make_offers` afterwards.
-    pub fn pass_time(&mut self, context: &mut Context<'_>) {
+    pub(crate) fn pass_time(&mut self, context: &mut Context<'_>) {
         let at = context.at;
         let is_over = |lease: Option<LedgerTime>| lease.is_some_and(|until| until <= at);
         let expired_devices: Vec<DeviceId> =
@@ -85,7 +85,7 @@ impl User {
     }
 
     /// Suspends the `unseen` timer while a delivery's group holds it back, and restarts the timer afterwards.
-    pub fn update_unseen_timers(&mut self, context: &Context<'_>) {
+    pub(crate) fn update_unseen_timers(&mut self, context: &Context<'_>) {
         let is_timed = |delivery: &Delivery| {
             // Check suspended timers even without a group, because an edit may have removed the group.
             delivery.unseen_at == NEVER || delivery.unseen_at > LedgerTime(0) && delivery.content.group_bytes().is_some()

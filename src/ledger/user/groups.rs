@@ -15,7 +15,7 @@ pub(crate) enum GroupWait {
 
 impl User {
     /// Returns why the delivery's group prevents an offer or a grant at `at`, if it does.
-    pub fn group_wait(&self, delivery: &Delivery, at: LedgerTime) -> Option<GroupWait> {
+    pub(crate) fn group_wait(&self, delivery: &Delivery, at: LedgerTime) -> Option<GroupWait> {
         if self.is_group_on_screen(delivery) {
             return Some(GroupWait::OnScreen);
         }
@@ -23,14 +23,14 @@ impl User {
     }
 
     /// Returns whether another delivery of the same group has a holder that has not deferred it.
-    pub fn is_group_on_screen(&self, delivery: &Delivery) -> bool {
+    pub(crate) fn is_group_on_screen(&self, delivery: &Delivery) -> bool {
         let Some(group) = delivery.content.group_bytes().filter(|_| !delivery.is_exempt()) else { return false };
         let is_other = |other: &Delivery| other.sequence != delivery.sequence && other.content.group_bytes() == Some(group);
         self.buffer.iter().any(|other| other.may_be_on_screen() && is_other(other))
     }
 
     /// Returns when the spacing interval ends. Spacing no longer applies once the user has seen the delivery.
-    pub fn spaced_until(&self, delivery: &Delivery) -> Option<LedgerTime> {
+    pub(crate) fn spaced_until(&self, delivery: &Delivery) -> Option<LedgerTime> {
         let spacing = delivery.content.spacing().filter(|_| !delivery.is_seen() && !delivery.is_exempt())?;
         let group = delivery.content.group()?;
         let shown_at = self.profile.as_ref()?.other_shown_at(&group, &delivery.id())?;

@@ -69,7 +69,7 @@ impl User {
     }
 
     /// Returns whether the engagement settled with the content of this fingerprint, or `None` if that is unknown.
-    pub fn has_settled_content(&self, id: &EngagementId, fingerprint: u64) -> Option<bool> {
+    pub(crate) fn has_settled_content(&self, id: &EngagementId, fingerprint: u64) -> Option<bool> {
         match self.spreads.iter().find(|spread| spread.is_of(id)) {
             Some(spread) => Some(spread.content.fingerprint() == fingerprint),
             None => self.settled.of(id).max_by_key(|record| record.sequence)?.has_content(fingerprint),
@@ -77,7 +77,7 @@ impl User {
     }
 
     /// Returns whether a publish must wait, because a merge in progress may bring the same engagement.
-    pub fn must_wait_for_merge(&self, context: &Context<'_>, engagement: &Engagement) -> bool {
+    pub(crate) fn must_wait_for_merge(&self, context: &Context<'_>, engagement: &Engagement) -> bool {
         self.waits_for_merge(context) && self.find_duplicate(context, engagement).is_none()
     }
 
@@ -100,7 +100,7 @@ impl User {
     }
 
     /// Returns the session window, opening one if necessary.
-    pub fn ensure_window(&mut self, context: &mut Context<'_>) -> Window {
+    pub(crate) fn ensure_window(&mut self, context: &mut Context<'_>) -> Window {
         if let Some(window) = self.window {
             return window;
         }

@@ -19,7 +19,7 @@ impl User {
     }
 
     /// Counts the deliveries that are subject to the record limit.
-    pub fn records_count(&self) -> usize {
+    pub(crate) fn records_count(&self) -> usize {
         self.buffer.len() + self.settled.len() + self.spreads.len() - self.uncounted()
     }
 
@@ -28,13 +28,18 @@ impl User {
     }
 
     /// Returns the limits of this user's replay buffer, which are higher after a merge.
-    pub fn buffer_limits(&self, settings: &Settings) -> BufferLimits {
+    pub(crate) fn buffer_limits(&self, settings: &Settings) -> BufferLimits {
         let has_merged = self.profile.as_ref().is_some_and(|profile| !profile.merges.is_empty());
         if has_merged { settings.merged_buffer() } else { settings.buffer() }
     }
 
     /// Makes room for one more delivery, or returns the limit that it would exceed.
-    pub fn reserve_buffer_space(&mut self, context: &mut Context<'_>, bytes: u64, limits: BufferLimits) -> Result<(), ExceededLimit> {
+    pub(crate) fn reserve_buffer_space(
+        &mut self,
+        context: &mut Context<'_>,
+        bytes: u64,
+        limits: BufferLimits,
+    ) -> Result<(), ExceededLimit> {
         if context.bytes_left < bytes + DELIVERY_BYTES {
             return Err(ExceededLimit::Ledger);
         }
@@ -75,7 +80,7 @@ impl User {
     }
 
     /// Inserts a delivery that was already accepted. If it does not fit, it settles immediately as dropped.
-    pub fn insert_or_drop(&mut self, context: &mut Context<'_>, delivery: Delivery, limits: BufferLimits) {
+    pub(crate) fn insert_or_drop(&mut self, context: &mut Context<'_>, delivery: Delivery, limits: BufferLimits) {
         let reserved = if delivery.is_of_campaign() {
             self.reserve_campaign_delivery(context)
         } else {

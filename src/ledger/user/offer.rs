@@ -9,7 +9,7 @@ use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 
 impl User {
     /// Makes every offer and grant that is possible now. Runs at the end of every command for the user.
-    pub fn make_offers(&mut self, context: &mut Context<'_>) {
+    pub(crate) fn make_offers(&mut self, context: &mut Context<'_>) {
         let mut needs_pass = true;
         while needs_pass {
             hooks::before_offers(self, context);
@@ -63,7 +63,14 @@ impl User {
     }
 
     /// Sends the offer with this number.
-    pub fn send_offer(&self, context: &mut Context<'_>, connection: ConnectionId, delivery: &Delivery, device: &DeviceId, number: u32) {
+    pub(crate) fn send_offer(
+        &self,
+        context: &mut Context<'_>,
+        connection: ConnectionId,
+        delivery: &Delivery,
+        device: &DeviceId,
+        number: u32,
+    ) {
         let mut offer = Box::new(delivery.for_device(device).offer_message(number, context));
         hooks::personalize_offer(self, context, delivery, &mut offer);
         context.send(connection, Action::Offer(offer));

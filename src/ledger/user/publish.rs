@@ -68,7 +68,7 @@ impl User {
     }
 
     /// Creates the delivery of every open spread for each attached device that it targets.
-    pub fn expand_spreads(&mut self, context: &mut Context<'_>) {
+    pub(crate) fn expand_spreads(&mut self, context: &mut Context<'_>) {
         for index in 0..self.spreads.len() {
             if self.spreads[index].ended.is_some() {
                 continue;

@@ -10,7 +10,7 @@ use crate::ledger::model::{Action, Content, Engagement};
 
 impl User {
     /// Decides a publish of an existing key by its revision. Returns `None` if the caller must compare the content.
-    pub fn revise(&mut self, context: &mut Context<'_>, engagement: &Engagement, known: &Duplicate) -> Option<PublishReply> {
+    pub(crate) fn revise(&mut self, context: &mut Context<'_>, engagement: &Engagement, known: &Duplicate) -> Option<PublishReply> {
         let Duplicate { window, state, step, closes_at, .. } = *known;
         let duplicate = PublishReply::Duplicate { window, state, step, closes_at };
         let Some(before) = &known.open else {
@@ -56,7 +56,7 @@ impl User {
     }
 
     /// Sends the delivery's current payload to its holders.
-    pub fn send_update(&self, context: &mut Context<'_>, delivery: &mut Delivery) {
+    pub(crate) fn send_update(&self, context: &mut Context<'_>, delivery: &mut Delivery) {
         let connections: Vec<_> = delivery.holders().iter().filter_map(|holder| self.devices.connection_of(&holder.device)).collect();
         for connection in connections.into_iter().filter(|_| !mutant!(UpdateNotSent)) {
             context.send(connection, self.update_of(context.campaigns, delivery));

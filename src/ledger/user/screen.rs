@@ -20,7 +20,7 @@ enum ShownStep {
 
 impl User {
     /// Sends the connection whatever it needs to match the ledger.
-    pub fn reconcile_screen(&mut self, context: &mut Context<'_>, attach: &Attach, arrival: Arrival) {
+    pub(crate) fn reconcile_screen(&mut self, context: &mut Context<'_>, attach: &Attach, arrival: Arrival) {
         for delivery in self.buffer.iter_mut() {
             delivery.clear(&attach.device);
         }

@@ -21,7 +21,7 @@ impl User {
     }
 
     /// Notifies the holders and reports the outcome of a delivery that is not in the replay buffer. Stores no record.
-    pub fn end_without_record(&mut self, context: &mut Context<'_>, delivery: &Delivery, ending: &Ending) {
+    pub(crate) fn end_without_record(&mut self, context: &mut Context<'_>, delivery: &Delivery, ending: &Ending) {
         let reason = if ending.reason == Some(Reason::Merged) { WithdrawReason::Moved } else { withdraw_reason(ending.state) };
         for holder in delivery.holders() {
             if let Some(connection) = self.devices.connection_to_notify(&holder.device, ending.by.as_ref()) {
@@ -42,7 +42,7 @@ impl User {
     }
 
     /// Stores the record of a settled delivery.
-    pub fn store_record(&mut self, record: &Settled, context: &Context<'_>) {
+    pub(crate) fn store_record(&mut self, record: &Settled, context: &Context<'_>) {
         self.settled.insert(record, context.settings.window_carry);
         hooks::schedule_repeat(self, record, context.at);
     }
@@ -98,7 +98,7 @@ impl Ending {
         Ending { state, reason: None, by: Some(by.clone()), has_new_data: false, has_duplicate_response: false, is_by_import: false }
     }
 
-    pub fn because(state: State, reason: Reason) -> Ending {
+    pub(crate) fn because(state: State, reason: Reason) -> Ending {
         Ending { state, reason: Some(reason), by: None, has_new_data: false, has_duplicate_response: false, is_by_import: false }
     }
 }

@@ -35,7 +35,7 @@ impl User {
     }
 
     /// Makes the device the one that was used last.
-    pub fn mark_used(&mut self, context: &Context<'_>, id: &DeviceId) {
+    pub(crate) fn mark_used(&mut self, context: &Context<'_>, id: &DeviceId) {
         if context.settings.version.follows_use() {
             self.devices.mark_used(id, context.at);
             self.end_grace_periods(context.at);
@@ -69,7 +69,7 @@ impl User {
     }
 
     /// Starts the grace period of a device that is about to hide or disconnect, if it gets one.
-    pub fn start_grace_period(&mut self, at: LedgerTime, id: &DeviceId) {
+    pub(crate) fn start_grace_period(&mut self, at: LedgerTime, id: &DeviceId) {
         // A device on a lease counts too. During a deploy, it may be the first to return.
         let has_rival = self.devices.len() > 1;
         if !has_rival || !self.devices.is_used_last(id) || mutant!(NoGracePeriod) {
@@ -140,7 +140,7 @@ impl User {
     }
 
     /// Asks each device to report its next use, if that use would change something. Runs at the end of every command.
-    pub fn ask_for_use(&mut self, context: &mut Context<'_>) {
+    pub(crate) fn ask_for_use(&mut self, context: &mut Context<'_>) {
         let asked: Vec<DeviceId> =
             self.devices.iter().filter(|device| self.must_be_asked(context, device)).map(|device| device.id.clone()).collect();
         for device in self.devices.iter_mut().filter(|device| asked.contains(&device.id)) {
@@ -150,7 +150,7 @@ impl User {
     }
 
     /// Returns whether the ledger needs the device's next use, and has not asked for it yet.
-    pub fn must_be_asked(&self, context: &Context<'_>, device: &Device) -> bool {
+    pub(crate) fn must_be_asked(&self, context: &Context<'_>, device: &Device) -> bool {
         if !device.usage.is_reported || device.usage.is_asked || !device.is_attached() {
             return false;
         }

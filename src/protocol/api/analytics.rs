@@ -238,7 +238,7 @@ impl Batch {
 
 /// Returns the `writeKey` of a request body, if it has one.
 #[must_use]
-pub fn write_key(body: &[u8]) -> Option<String> {
+pub(crate) fn write_key(body: &[u8]) -> Option<String> {
     #[derive(Deserialize)]
     struct Envelope {
         #[serde(rename = "writeKey")]

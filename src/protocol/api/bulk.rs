@@ -15,13 +15,13 @@ use super::fields::{BodyError, Fields, text_of};
 use super::publish::{ITEM_FIELDS, Publish};
 
 /// Maximum number of users or items per body.
-pub const ITEMS_MAX: usize = 10_000;
+pub(crate) const ITEMS_MAX: usize = 10_000;
 
 const BULK_FIELDS: &[&str] = &["users", "engagement", "items"];
 
 /// A body whose items have not been parsed yet.
 #[derive(Debug)]
-pub enum BulkPublish<'a> {
+pub(crate) enum BulkPublish<'a> {
     /// One engagement for all users, with its warnings.
     Users { users: Vec<&'a RawValue>, publish: Publish, warnings: Vec<Fault> },
     /// A separate engagement per item. `window_length` is the default window.
@@ -39,25 +39,17 @@ pub struct Item {
 
 impl<'a> BulkPublish<'a> {
     /// Parses the outer body. `window_length` is the default window.
+    /// Links may also have one of `link_schemes`.
     ///
     /// # Errors
     /// [`BodyError`], which names the field.
-    pub fn read(text: &'a [u8], window_length: Millis) -> Result<BulkPublish<'a>, BodyError> {
-        BulkPublish::read_with_schemes(text, window_length, &[])
-    }
-
-    /// Like [`BulkPublish::read`], and also accepts links with one of `link_schemes`.
-    pub(crate) fn read_with_schemes(
-        text: &'a [u8],
-        window_length: Millis,
-        link_schemes: &'a [String],
-    ) -> Result<BulkPublish<'a>, BodyError> {
+    pub(crate) fn read(text: &'a [u8], window_length: Millis, link_schemes: &'a [String]) -> Result<BulkPublish<'a>, BodyError> {
         let fields = Fields::read(text, BULK_FIELDS)?;
         let users = fields.list("users", ITEMS_MAX)?;
         let items = fields.list("items", ITEMS_MAX)?;
         match (users, fields.raw("engagement"), items) {
             (Some(users), Some(engagement), None) => {
-                let read = Publish::read_with_schemes(engagement.get().as_bytes(), window_length, link_schemes);
+                let read = Publish::read(engagement.get().as_bytes(), window_length, link_schemes);
                 let mut publish = read.map_err(|error| error.under("engagement"))?.under(|| "engagement".to_owned());
                 let warnings = publish.take_warnings();
                 Ok(BulkPublish::Users { users, publish, warnings })
@@ -122,8 +114,7 @@ fn parse_item(index: usize, item: &RawValue, window_length: Millis, link_schemes
     let user = fields.id("user", UserId::parse);
     let id = fields.id("id", EngagementId::parse);
     let (known_user, known_id) = (user.as_ref().ok().cloned(), id.ok());
-    let publish = user.and_then(|user| {
-        Ok((user, Publish::from_fields_with_schemes(&fields, window_length, link_schemes)?.under(|| format!("items[{index}]"))))
-    });
+    let publish =
+        user.and_then(|user| Ok((user, Publish::from_fields(&fields, window_length, link_schemes)?.under(|| format!("items[{index}]")))));
     Item { user: known_user, id: known_id, publish: publish.map_err(|error| error.under(&format!("items[{index}]"))) }
 }

@@ -21,7 +21,7 @@ const DAY_MS: u64 = 24 * 3_600_000;
 /// How long a link is valid if its request has no `expires`.
 pub(crate) const LINK_LIFETIME_DEFAULT: Millis = Millis(30 * DAY_MS);
 /// The fields of a campaign.
-pub const FIELDS: &[&str] = &[
+pub(crate) const FIELDS: &[&str] = &[
     "engagement",
     "audience",
     "starts_at",
@@ -43,7 +43,7 @@ pub const FIELDS: &[&str] = &[
     "visitors",
 ];
 /// The fields of a campaign's engagement. `scope` and `mode` accept only their defaults.
-pub const ENGAGEMENT_FIELDS: &[&str] = &[
+pub(crate) const ENGAGEMENT_FIELDS: &[&str] = &[
     "payload",
     "steps",
     "settle_on",
@@ -62,7 +62,7 @@ pub const ENGAGEMENT_FIELDS: &[&str] = &[
     "mode",
 ];
 /// Maximum number of users added in one request.
-pub const USERS_MAX: usize = 10_000;
+pub(crate) const USERS_MAX: usize = 10_000;
 /// Limits on an audience's tags: keys, values per key, and total bytes.
 const KEYS_MAX: usize = 16;
 const VALUES_MAX: usize = 100;
@@ -71,15 +71,11 @@ const TAG_VALUES_MAX_BYTES: usize = 2 * 1024;
 const QUOTA: RangeInclusive<i64> = 1..=9_007_199_254_740_991;
 
 /// Parses the body of a PUT, with warnings about likely mistakes.
+/// Links may also have one of `link_schemes`.
 ///
 /// # Errors
 /// [`BodyError`], which names the field.
-pub fn read(body: &[u8], id: &EngagementId) -> Result<(CampaignSpec, Vec<Fault>), BodyError> {
-    read_with_schemes(body, id, &[])
-}
-
-/// Like [`read`], and also accepts links with one of `link_schemes`.
-pub(crate) fn read_with_schemes(body: &[u8], id: &EngagementId, link_schemes: &[String]) -> Result<(CampaignSpec, Vec<Fault>), BodyError> {
+pub(crate) fn read(body: &[u8], id: &EngagementId, link_schemes: &[String]) -> Result<(CampaignSpec, Vec<Fault>), BodyError> {
     let fields = Fields::read(body, FIELDS)?;
     let engagement_fields = fields.raw("engagement").ok_or_else(|| BodyError::bad("engagement", "is required"))?;
     let engagement = Fields::read(engagement_fields.get().as_bytes(), ENGAGEMENT_FIELDS).and_then(|engagement_fields| {
@@ -250,7 +246,7 @@ fn quotas(quotas: &RawValue) -> Result<Vec<(Reached, u64)>, BodyError> {
 ///
 /// # Errors
 /// [`BodyError`], which names the field.
-pub fn patch(body: &[u8]) -> Result<Change, BodyError> {
+pub(crate) fn patch(body: &[u8]) -> Result<Change, BodyError> {
     let fields = Fields::read(body, &["paused", "ended", "archived", "winner"])?;
     match fields.given().collect::<Vec<_>>()[..] {
         [] => Err(BodyError::bad("paused", "is required; hint: to end or archive the campaign, send `ended` or `archived` instead")),
@@ -275,7 +271,7 @@ pub fn patch(body: &[u8]) -> Result<Change, BodyError> {
 ///
 /// # Errors
 /// [`BodyError`] if the body as a whole is invalid.
-pub fn users(body: &[u8]) -> Result<Vec<Result<UserId, BodyError>>, BodyError> {
+pub(crate) fn users(body: &[u8]) -> Result<Vec<Result<UserId, BodyError>>, BodyError> {
     each_user(&Fields::read(body, &["users"])?, user_of)
 }
 

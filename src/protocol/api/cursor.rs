@@ -45,7 +45,7 @@ impl Cursor {
     ///
     /// # Errors
     /// [`CursorError`] unless the text is a canonical cursor.
-    pub fn of_any_cluster(text: &str) -> Result<Cursor, CursorError> {
+    pub(crate) fn of_any_cluster(text: &str) -> Result<Cursor, CursorError> {
         let (name, encoded) = text.split_once('.').ok_or(CursorError)?;
         let (shard, _) = name.split_once('-').ok_or(CursorError)?;
         let shard = ShardId(shard.parse().map_err(|_| CursorError)?);
@@ -67,7 +67,7 @@ impl Cursor {
 
     /// Returns, for each shard, the sequence number after which reading resumes.
     #[must_use]
-    pub fn positions(&self) -> &[u64] {
+    pub(crate) fn positions(&self) -> &[u64] {
         &self.positions
     }
 

@@ -127,7 +127,7 @@ fn check_variant(payload: &Payload, spec: &CampaignSpec, link_schemes: &[String]
     // All variants share the engagement's options.
     let conflict =
         |Fault { field, must }| Fault { field: "payload".to_owned(), must: format!("does not fit `engagement.{field}`, which {must}") };
-    match kinds::read_with_schemes(&json, link_schemes).map(|read| read.map(|view| view.in_campaign(engagement.steps))) {
+    match kinds::read(&json, link_schemes).map(|read| read.map(|view| view.in_campaign(engagement.steps))) {
         Some(Ok(view)) if view.steps != engagement.steps => {
             let must = format!("must have as many steps as the campaign ({}), but has {}", engagement.steps, view.steps);
             return Err(BodyError::bad("payload", must));

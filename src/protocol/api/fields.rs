@@ -77,7 +77,7 @@ impl BodyError {
 
 /// The raw fields of one object. `null` counts as absent, except in [`Fields::raw`].
 #[derive(Debug)]
-pub struct Fields<'a> {
+pub(crate) struct Fields<'a> {
     /// Invariant: names are unique.
     values: Vec<(&'static str, &'a RawValue)>,
 }
@@ -317,7 +317,7 @@ impl<'de> Visitor<'de> for ListSeed {
 /// # Errors
 /// The ID is invalid, or is `.` or `..`. URL parsers remove those path segments even when they are percent-encoded, so
 /// the data could not be requested again.
-pub fn new_id<T>(text: &str, parse: fn(&str) -> Result<T, IdError>) -> Result<T, String> {
+pub(crate) fn new_id<T>(text: &str, parse: fn(&str) -> Result<T, IdError>) -> Result<T, String> {
     if matches!(text, "." | "..") {
         return Err(format!("cannot be `{text}`, which URLs treat as a relative path segment; hint: choose another ID"));
     }

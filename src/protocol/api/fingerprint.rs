@@ -10,7 +10,7 @@ use crate::ledger::model::engagement::{Engagement, Scope, SettleOn, Targets};
 /// Hashes the parsed payload and every option after defaults are applied. Key order and whitespace do not matter. The
 /// ID and `engagement.fingerprint` are excluded.
 #[must_use]
-pub fn fingerprint(engagement: &Engagement, payload: &Value) -> u64 {
+pub(crate) fn fingerprint(engagement: &Engagement, payload: &Value) -> u64 {
     let mut hash = Xxh3::new();
     number(&mut hash, u64::from(engagement.steps));
     number(

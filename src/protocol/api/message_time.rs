@@ -30,7 +30,7 @@ impl SenderClock {
 
     /// Returns a message's time, at most its arrival, or `None` without a readable `timestamp`. The message's own
     /// `sent_at` applies only if the batch has none, because a retry renews only the batch's.
-    pub fn time_of(self, timestamp: Option<&RawValue>, sent_at: Option<&RawValue>) -> Option<LedgerTime> {
+    pub(crate) fn time_of(self, timestamp: Option<&RawValue>, sent_at: Option<&RawValue>) -> Option<LedgerTime> {
         let timestamp_ms = unix_ms(timestamp?)?;
         let skew_ms = self.sent_ms.or_else(|| unix_ms(sent_at?)).map(|sent_ms| self.received_ms.saturating_sub(sent_ms));
         let skew_ms = skew_ms.filter(|skew_ms| skew_ms.saturating_abs() >= SKEW_MIN_MS).unwrap_or(0);

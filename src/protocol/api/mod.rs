@@ -4,17 +4,17 @@
 //! campaigns. All three use the object reader in [`fields`] and hash the content with [`fingerprint`]. [`cursor`]
 //! encodes positions in the outcome feed.
 
-pub mod fields;
-pub mod fingerprint;
-pub mod publish;
-pub mod bulk;
-pub mod campaign;
-pub mod targeting;
+pub(crate) mod fields;
+pub(crate) mod fingerprint;
+pub(crate) mod publish;
+pub(crate) mod bulk;
+pub(crate) mod campaign;
+pub(crate) mod targeting;
 pub(crate) mod settings;
 pub(crate) mod topics;
 mod experiment;
 pub(crate) mod estimate;
-pub mod cursor;
+pub(crate) mod cursor;
 pub(crate) mod analytics;
 mod message_time;
 #[cfg(test)]

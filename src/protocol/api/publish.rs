@@ -23,7 +23,7 @@ use super::fingerprint::fingerprint;
 use super::targeting::condition_field;
 
 /// The fields of one item in a batch publish.
-pub const ITEM_FIELDS: &[&str] = &[
+pub(crate) const ITEM_FIELDS: &[&str] = &[
     "user",
     "id",
     "payload",
@@ -45,28 +45,28 @@ pub const ITEM_FIELDS: &[&str] = &[
     "show_on",
 ];
 /// The fields of a publish.
-pub const FIELDS: &[&str] = ITEM_FIELDS.split_at(1).1;
+pub(crate) const FIELDS: &[&str] = ITEM_FIELDS.split_at(1).1;
 /// The fields allowed in a fire-and-forget publish.
 const NOTICE_FIELDS: [&str; 5] = ["user", "id", "payload", "targets", "mode"];
 
 /// The allowed range of `window`.
-pub const WINDOW: RangeInclusive<Millis> = Millis(1_000)..=Millis(366 * DAY);
+pub(crate) const WINDOW: RangeInclusive<Millis> = Millis(1_000)..=Millis(366 * DAY);
 /// The `window` value that blocks repeats for the user permanently.
-pub const FOREVER: &str = "forever";
+pub(crate) const FOREVER: &str = "forever";
 /// The allowed range of `ttl`, `snooze` and `unseen_after`.
-pub const WAIT: RangeInclusive<Millis> = Millis(1)..=Millis(366 * DAY);
+pub(crate) const WAIT: RangeInclusive<Millis> = Millis(1)..=Millis(366 * DAY);
 /// The allowed range of `spacing`.
-pub const SPACING: RangeInclusive<Millis> = Millis(1_000)..=SPACING_MAX;
+pub(crate) const SPACING: RangeInclusive<Millis> = Millis(1_000)..=SPACING_MAX;
 /// The allowed range of `revision`.
-pub const REVISION: RangeInclusive<i64> = 1..=9_007_199_254_740_991;
+pub(crate) const REVISION: RangeInclusive<i64> = 1..=9_007_199_254_740_991;
 /// The allowed range of `priority`.
-pub const PRIORITY: RangeInclusive<i64> = -100..=100;
+pub(crate) const PRIORITY: RangeInclusive<i64> = -100..=100;
 /// The allowed range of `steps`.
-pub const STEPS: RangeInclusive<i64> = 1..=STEPS_MAX as i64;
+pub(crate) const STEPS: RangeInclusive<i64> = 1..=STEPS_MAX as i64;
 /// The allowed range of `max_offers`.
-pub const MAX_OFFERS: RangeInclusive<i64> = 0..=u32::MAX as i64;
+pub(crate) const MAX_OFFERS: RangeInclusive<i64> = 0..=u32::MAX as i64;
 /// The allowed range of `not_before`, up to the end of the year 9999.
-pub const NOT_BEFORE: RangeInclusive<i64> = 0..=253_402_300_799_999;
+pub(crate) const NOT_BEFORE: RangeInclusive<i64> = 0..=253_402_300_799_999;
 const UNSEEN_AFTER: &str = "unseen_after";
 /// The start of 2001. An earlier non-zero `not_before` is assumed to be in seconds by mistake.
 pub(super) const NOT_BEFORE_LEAST: i64 = 978_307_200_000;
@@ -97,32 +97,19 @@ enum Mode {
 
 impl Publish {
     /// Parses the body of a publish to one user. `window_length` is the default window.
+    /// Links may also have one of `link_schemes`.
     ///
     /// # Errors
     /// [`BodyError`], which names the field.
-    pub fn read(text: &[u8], window_length: Millis) -> Result<Publish, BodyError> {
-        Publish::read_with_schemes(text, window_length, &[])
-    }
-
-    /// Like [`Publish::read`], and also accepts links with one of `link_schemes`.
-    pub(crate) fn read_with_schemes(text: &[u8], window_length: Millis, link_schemes: &[String]) -> Result<Publish, BodyError> {
-        Publish::from_fields_with_schemes(&Fields::read(text, FIELDS)?, window_length, link_schemes)
+    pub(crate) fn read(text: &[u8], window_length: Millis, link_schemes: &[String]) -> Result<Publish, BodyError> {
+        Publish::from_fields(&Fields::read(text, FIELDS)?, window_length, link_schemes)
     }
 
     /// Builds a publish from an object's fields.
     ///
     /// # Errors
     /// [`BodyError`], which names the field.
-    pub fn from_fields(fields: &Fields<'_>, window_length: Millis) -> Result<Publish, BodyError> {
-        Publish::from_fields_with_schemes(fields, window_length, &[])
-    }
-
-    /// Like [`Publish::from_fields`], and also accepts links with one of `link_schemes`.
-    pub(crate) fn from_fields_with_schemes(
-        fields: &Fields<'_>,
-        window_length: Millis,
-        link_schemes: &[String],
-    ) -> Result<Publish, BodyError> {
+    pub(crate) fn from_fields(fields: &Fields<'_>, window_length: Millis, link_schemes: &[String]) -> Result<Publish, BodyError> {
         let mode = fields.word("mode", &[("standard", Mode::Standard), ("fire_and_forget", Mode::FireAndForget)])?;
         if mode == Some(Mode::FireAndForget) {
             notice(fields).map(Publish::FireAndForget)
@@ -154,12 +141,12 @@ impl Publish {
     pub(crate) fn notice_warnings(&self, link_schemes: &[String]) -> Vec<Fault> {
         let Publish::FireAndForget(notice) = self else { return Vec::new() };
         let meaning = serde_json::from_slice(&notice.payload.0).unwrap_or(Value::Null);
-        let faults = kinds::read_with_schemes(&meaning, link_schemes).and_then(Result::err);
+        let faults = kinds::read(&meaning, link_schemes).and_then(Result::err);
         faults.into_iter().flatten().chain(kinds::misspelt(&meaning)).collect()
     }
 
     /// Removes and returns the warnings.
-    pub fn take_warnings(&mut self) -> Vec<Fault> {
+    pub(crate) fn take_warnings(&mut self) -> Vec<Fault> {
         match self {
             Publish::Standard(_, warnings) => std::mem::take(warnings),
             Publish::FireAndForget(_) => Vec::new(),
@@ -190,7 +177,7 @@ pub(super) fn engagement_of(
     };
     let steps = fields.integer("steps", STEPS)?.map(|steps| u8::try_from(steps).expect("STEPS fits"));
     let settle_on = fields.word("settle_on", &[("shown", SettleOn::Shown), ("completed", SettleOn::Completed)])?;
-    let kind = kinds::read_with_schemes(&meaning, link_schemes);
+    let kind = kinds::read(&meaning, link_schemes);
     let view = kind.as_ref().and_then(|read| read.as_ref().ok()).copied();
     let derived = view.filter(|_| purpose == Purpose::Campaign);
     let steps = steps.or(derived.map(|view| view.steps)).unwrap_or(1);
@@ -257,14 +244,14 @@ fn default_settle_on(view: Option<kinds::BuiltInView>, steps: u8) -> SettleOn {
 /// Returns the `steps` and `settle_on` that a campaign with this engagement gets if it omits them. Returns `None` if the
 /// payload is valid only with the configured link schemes, or not at all.
 pub(crate) fn campaign_defaults(engagement: &Engagement) -> Option<(u8, SettleOn)> {
-    let view = kinds::read(&serde_json::from_slice(&engagement.payload.0).ok()?).transpose().ok()?;
+    let view = kinds::read(&serde_json::from_slice(&engagement.payload.0).ok()?, &[]).transpose().ok()?;
     Some((view.map_or(1, |view| view.steps), default_settle_on(view, engagement.steps)))
 }
 
 /// Returns the equivalent engagement with the other spelling of "immediately": `not_before` of 0 or absent. The two
 /// have different fingerprints, and logs contain both. Returns `None` if `not_before` is a real time.
 #[must_use]
-pub fn equivalent_form(engagement: &Engagement) -> Option<Engagement> {
+pub(crate) fn equivalent_form(engagement: &Engagement) -> Option<Engagement> {
     let not_before = match engagement.not_before {
         None => Some(LedgerTime(0)),
         Some(LedgerTime(0)) => None,

@@ -19,7 +19,7 @@ use crate::protocol::duration::DAY;
 use crate::protocol::kinds::Fault;
 
 /// Maximum size of the properties of an event from a publisher.
-pub const PROPERTIES_MAX_BYTES: usize = 32 * 1024;
+pub(crate) const PROPERTIES_MAX_BYTES: usize = 32 * 1024;
 const NAME_MAX_CHARS: usize = 200;
 const RECORDED_MAX: usize = 16;
 const COUNT: RangeInclusive<i64> = 1..=1_000;
@@ -158,7 +158,7 @@ fn comparison_warnings(tags: &BTreeMap<String, BTreeSet<String>>) -> impl Iterat
 ///
 /// # Errors
 /// [`BodyError`], which names the attribute if one is at fault.
-pub fn attribute_patch(body: &[u8]) -> Result<AttributePatch, BodyError> {
+pub(crate) fn attribute_patch(body: &[u8]) -> Result<AttributePatch, BodyError> {
     let json: Value = serde_json::from_slice(body).map_err(|error| BodyError::Malformed(format!("the body is not JSON: {error}")))?;
     let object = json.as_object().ok_or_else(|| BodyError::Malformed("the body must be a JSON object".to_owned()))?;
     AttributePatch::from_json(object).map_err(BodyError::from)

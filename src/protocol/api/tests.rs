@@ -15,7 +15,7 @@ use crate::protocol::duration::DAY;
 const WINDOW_LENGTH: Millis = Millis(DAY);
 
 fn read(body: &Value) -> Result<Publish, BodyError> {
-    Publish::read(body.to_string().as_bytes(), WINDOW_LENGTH)
+    Publish::read(body.to_string().as_bytes(), WINDOW_LENGTH, &[])
 }
 
 /// Builds a publish with `id`, `payload` and the given fields.
@@ -40,7 +40,7 @@ fn accepted(fields: &Value) -> Engagement {
 /// Asserts that a body is rejected with this code and field.
 fn assert_rejected(body: &[u8], code: Code, field: Option<&str>) {
     let shown = String::from_utf8_lossy(&body[..body.len().min(200)]).into_owned();
-    let error = Publish::read(body, WINDOW_LENGTH).expect_err(&shown);
+    let error = Publish::read(body, WINDOW_LENGTH, &[]).expect_err(&shown);
     assert_eq!((error.code(), error.field()), (code, field), "{shown}: {error}");
     if let Some(field) = field {
         assert!(error.to_string().contains(field), "{error}");
@@ -162,7 +162,7 @@ fn campaign_duration_warning_does_not_suggest_deleting() {
     let id = EngagementId::parse("nps").expect("the ID is valid");
     let warned = |engagement: Value| {
         let body = json!({"audience": "everyone", "engagement": engagement}).to_string();
-        campaign::read(body.as_bytes(), &id).expect("the body is valid").1
+        campaign::read(body.as_bytes(), &id, &[]).expect("the body is valid").1
     };
     for engagement in
         [json!({"payload": 1, "unseen_after": "7d", "window": "7d"}), json!({"payload": 1, "unseen_after": "2h", "ttl": "1h"})]
@@ -179,7 +179,7 @@ fn campaign_accepts_zero_start_but_not_zero_end() {
     let id = EngagementId::parse("nps").expect("the ID is valid");
     let read = |name: &str| {
         let body = json!({"audience": "everyone", "engagement": {"payload": 1}, name: 0}).to_string();
-        campaign::read(body.as_bytes(), &id).map(|(spec, _)| spec)
+        campaign::read(body.as_bytes(), &id, &[]).map(|(spec, _)| spec)
     };
     assert_eq!(read("starts_at").expect("the body is valid").starts_at, None);
     assert_eq!(read("ends_at").expect_err("the campaign would have ended").field(), Some("ends_at"));
@@ -220,7 +220,7 @@ fn id_is_required_and_validated() {
 fn payload_is_required_and_may_be_any_json() {
     assert_rejected(br#"{"id":"a"}"#, Code::BadRequest, Some("payload"));
     for payload in ["null", "false", "0", "\"\"", "[]", "{}", "[ 1 , {\"b\" : 2,\n\"a\":1} ]"] {
-        let engagement = standard(Publish::read(format!("{{\"id\":\"a\",\"payload\":{payload}}}").as_bytes(), WINDOW_LENGTH));
+        let engagement = standard(Publish::read(format!("{{\"id\":\"a\",\"payload\":{payload}}}").as_bytes(), WINDOW_LENGTH, &[]));
         assert_eq!(&engagement.payload.0[..], payload.as_bytes(), "the payload is kept verbatim");
     }
 }
@@ -228,7 +228,7 @@ fn payload_is_required_and_may_be_any_json() {
 #[test]
 fn payload_is_limited_to_16_kib() {
     let body = |bytes: usize| format!("{{\"id\":\"a\",\"payload\":\"{}\"}}", "x".repeat(bytes - 2));
-    assert_eq!(standard(Publish::read(body(PAYLOAD_MAX_BYTES).as_bytes(), WINDOW_LENGTH)).payload.0.len(), 16 * 1024);
+    assert_eq!(standard(Publish::read(body(PAYLOAD_MAX_BYTES).as_bytes(), WINDOW_LENGTH, &[])).payload.0.len(), 16 * 1024);
     assert_rejected(body(PAYLOAD_MAX_BYTES + 1).as_bytes(), Code::TooLarge, Some("payload"));
 }
 
@@ -316,7 +316,7 @@ fn fire_and_forget_rejects_other_options() {
 fn fingerprint_ignores_formatting() {
     let one = br#"{"id":"a","payload":{"x":1,"y":{"b":[1,2],"a":"\u00e4"}},"steps":1,"targets":"active"}"#;
     let other = "{ \"payload\" : {\"y\":{\"a\":\"ä\",\n\"b\":[1, 2]},\"x\":1}, \"settle_on\":\"shown\", \"id\":\"a\", \"priority\":0 }";
-    let fingerprint = |text: &[u8]| standard(Publish::read(text, WINDOW_LENGTH)).fingerprint;
+    let fingerprint = |text: &[u8]| standard(Publish::read(text, WINDOW_LENGTH, &[])).fingerprint;
     assert_eq!(fingerprint(one), fingerprint(other.as_bytes()));
 }
 
@@ -326,7 +326,7 @@ fn fingerprint_ignores_formatting() {
 fn fingerprint_ignores_number_spelling() {
     let spelled = |number: &str| {
         let text = format!("{{\"id\":\"a\",\"payload\":[{number}]}}");
-        standard(Publish::read(text.as_bytes(), WINDOW_LENGTH)).fingerprint
+        standard(Publish::read(text.as_bytes(), WINDOW_LENGTH, &[])).fingerprint
     };
     assert_eq!(spelled("9012345678901234567890"), spelled("9.012345678901235e21"));
     assert_eq!(spelled("0.1"), spelled("0.1000000000000000055"));
@@ -378,7 +378,7 @@ type Read = Result<String, (Code, String)>;
 
 fn many(body: &Value) -> Result<Vec<Read>, (Code, Option<String>)> {
     let text = body.to_string();
-    let many = BulkPublish::read(text.as_bytes(), WINDOW_LENGTH).map_err(|error| (error.code(), error.field().map(str::to_owned)))?;
+    let many = BulkPublish::read(text.as_bytes(), WINDOW_LENGTH, &[]).map_err(|error| (error.code(), error.field().map(str::to_owned)))?;
     Ok(many
         .items()
         .map(|item| match item.publish {
@@ -424,7 +424,7 @@ fn item_errors_have_field_paths() {
 #[test]
 fn invalid_item_keeps_user_and_id() {
     let text = json!({"items": [{"user": "u1", "id": "b", "payload": 1, "steps": 0}, {"user": 1, "id": "b", "payload": 1}]}).to_string();
-    let many = BulkPublish::read(text.as_bytes(), WINDOW_LENGTH).unwrap();
+    let many = BulkPublish::read(text.as_bytes(), WINDOW_LENGTH, &[]).unwrap();
     let named: Vec<_> = many.items().map(|item| (item.user.map(|user| user.to_string()), item.id.map(|id| id.to_string()))).collect();
     assert_eq!(named, [(Some("u1".to_owned()), Some("b".to_owned())), (None, Some("b".to_owned()))]);
 }
@@ -459,7 +459,7 @@ fn batch_is_limited_to_10000_items() {
 #[test]
 fn item_with_unknown_field_keeps_user_and_id() {
     let body = br#"{"items":[{"user":"u1","id":"nps","payload":1,"stepz":2},{"user":7,"id":"a","payload":1,"x":1}]}"#;
-    let many = BulkPublish::read(body, WINDOW_LENGTH).unwrap();
+    let many = BulkPublish::read(body, WINDOW_LENGTH, &[]).unwrap();
     let items: Vec<_> = many.items().collect();
     let named = |item: &Item| (item.user.as_ref().map(ToString::to_string), item.id.as_ref().map(ToString::to_string));
     assert_eq!(named(&items[0]), (Some("u1".to_owned()), Some("nps".to_owned())));

@@ -23,7 +23,7 @@ use crate::ledger::model::engagement::{CHECKLIST_KIND, Payload, SettleOn};
 pub(crate) use appearance::theme_faults;
 pub(crate) use checklist::checklist_items;
 use object::{Faults, PayloadObject};
-pub use pages::unmatchable;
+pub(crate) use pages::unmatchable;
 pub(crate) use pages::unopenable;
 
 /// A problem that prevents the views from rendering a payload as intended.
@@ -43,7 +43,7 @@ impl std::fmt::Display for Fault {
 
 /// The engagement options that a valid payload implies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct BuiltInView {
+pub(crate) struct BuiltInView {
     /// A survey has a step for each question, a tour one for each stop.
     pub steps: u8,
     /// The default for `settle_on`.
@@ -114,7 +114,7 @@ fn intended_kind(payload: &Value) -> Option<&'static str> {
 /// Warns if a payload seems meant for the built-in views, but has a misspelt `kind` or was encoded as JSON twice. Such
 /// a payload goes to the app, which probably does not handle it.
 #[must_use]
-pub fn misspelt(payload: &Value) -> Option<Fault> {
+pub(crate) fn misspelt(payload: &Value) -> Option<Fault> {
     if let Some(text) = payload.as_str() {
         return intended_kind(&serde_json::from_str(text).ok()?).map(|_| Fault {
             field: "payload".to_owned(),
@@ -131,7 +131,7 @@ pub fn misspelt(payload: &Value) -> Option<Fault> {
 
 /// Warns if an edit reorders a survey's questions. An added question does not count as moving the later ones.
 #[must_use]
-pub fn reordered(before: &Value, now: &Value) -> Option<Fault> {
+pub(crate) fn reordered(before: &Value, now: &Value) -> Option<Fault> {
     let (before, now) = (survey::question_ids(before), survey::question_ids(now));
     let kept = now.iter().enumerate().filter(|(_, id)| before.contains(id));
     let ((index, _), _) = kept.zip(before.iter().filter(|id| now.contains(id))).find(|((_, id), earlier)| id != earlier)?;
@@ -144,7 +144,7 @@ pub fn reordered(before: &Value, now: &Value) -> Option<Fault> {
 
 /// Warns if an edit puts a new question ID in an existing position. Earlier answers stay under the old ID.
 #[must_use]
-pub fn replaced(before: &Value, now: &Value) -> Option<Fault> {
+pub(crate) fn replaced(before: &Value, now: &Value) -> Option<Fault> {
     let (before, now) = (survey::question_ids(before), survey::question_ids(now));
     let (index, (earlier, _)) =
         before.iter().zip(&now).enumerate().find(|(_, (earlier, id))| !before.contains(id) && !now.contains(earlier))?;
@@ -163,7 +163,7 @@ pub(crate) fn records_page(Payload(payload): &Payload) -> bool {
 
 /// Returns the keys under which `data` stores the answers, in question order. Empty if the views collect no answers.
 #[must_use]
-pub fn answer_names(payload: &Value) -> Vec<String> {
+pub(crate) fn answer_names(payload: &Value) -> Vec<String> {
     match payload.get("kind").and_then(Value::as_str) {
         Some("survey") => survey::answer_names(payload),
         Some("banner" | "toast" | "modal") => vec!["button".to_owned()],
@@ -183,16 +183,12 @@ pub(crate) fn requests(payload: &Value) -> Vec<(String, &str)> {
 }
 
 /// Validates a payload. Returns `None` if its kind is not built in, so that the app renders it.
+/// Links may also have one of `link_schemes`.
 ///
 /// # Errors
 /// All problems found, up to a limit.
 #[must_use]
-pub fn read(payload: &Value) -> Option<Result<BuiltInView, Vec<Fault>>> {
-    read_with_schemes(payload, &[])
-}
-
-/// Like [`read`], and also accepts links with one of `link_schemes`.
-pub(crate) fn read_with_schemes(payload: &Value, link_schemes: &[String]) -> Option<Result<BuiltInView, Vec<Fault>>> {
+pub(crate) fn read(payload: &Value, link_schemes: &[String]) -> Option<Result<BuiltInView, Vec<Fault>>> {
     type Read = fn(&PayloadObject<'_>, &[String], &mut Faults) -> BuiltInView;
     let (known, read): (&[&str], Read) = match payload.get("kind")?.as_str()? {
         "banner" | "toast" | "modal" => (message::FIELDS, message::read),

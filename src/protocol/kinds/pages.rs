@@ -11,7 +11,7 @@ use super::object::Faults;
 
 /// Warns about each such pattern in a valid payload.
 #[must_use]
-pub fn unmatchable(payload: &Value) -> Vec<Fault> {
+pub(crate) fn unmatchable(payload: &Value) -> Vec<Fault> {
     let stops = payload.get("stops").and_then(Value::as_array).into_iter().flatten().enumerate();
     let stops = stops.map(|(index, stop)| (format!("payload.stops[{index}].where"), &stop["where"]));
     let exceptions = payload["except"].as_array().into_iter().flatten().enumerate();

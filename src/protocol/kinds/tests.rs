@@ -5,6 +5,10 @@ use serde_json::{Value, json};
 use super::{BuiltInView, answer_names, misspelt, read, reordered, replaced};
 use crate::ledger::model::engagement::SettleOn;
 
+fn read(payload: &Value) -> Option<Result<BuiltInView, Vec<Fault>>> {
+    super::read(payload, &[])
+}
+
 fn view_of(payload: &Value) -> BuiltInView {
     read(payload).expect("the kind is known").unwrap_or_else(|faults| panic!("{payload}: {faults:?}"))
 }

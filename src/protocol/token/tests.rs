@@ -87,7 +87,7 @@ fn raw_token(header: &Value, claims: &Value, signature: &str) -> String {
 fn minted_token_is_valid_until_expiry() {
     let verifier = Verifier::from_secret(SECRET).unwrap();
     let device = DeviceId::parse("d1").unwrap();
-    let token = mint_hs256(SECRET, &user(), Some(&device), NOW_S + 1).unwrap();
+    let token = mint_hs256(SECRET, &user(), Some(&device), NOW_S + 1);
     let claims = Claims {
         user: user(),
         device: Some(device),
@@ -227,7 +227,7 @@ fn forged_token_is_rejected() {
     let verifier = Verifier::from_secret(SECRET).unwrap();
     let other = EncodingKey::from_secret(b"another secret of the same length").unwrap();
     assert_eq!(verifier.verify(&signed(Algorithm::HS256, &other, &good()), NOW_MS), Err(TokenError::Invalid));
-    let token = mint_hs256(SECRET, &user(), None, NOW_S + 60).unwrap();
+    let token = mint_hs256(SECRET, &user(), None, NOW_S + 60);
     let (head, signature) = token.rsplit_once('.').unwrap();
     let (header, _) = head.split_once('.').unwrap();
     let swapped = format!("{header}.{}.{signature}", BASE64.encode(json!({"sub": "u2", "exp": NOW_S + 60}).to_string()));

@@ -23,7 +23,7 @@ const ARCHIVE_AUTHOR: &str = "campaigns.archive_after";
 
 impl Campaigns {
     /// Archives each campaign `delay` after its end, while this node owns shard 0. Returns only if `delay` is 0.
-    pub async fn run_archiving(self: Arc<Self>, delay: Millis) {
+    pub(crate) async fn run_archiving(self: Arc<Self>, delay: Millis) {
         if delay == Millis(0) {
             return;
         }

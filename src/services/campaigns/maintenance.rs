@@ -32,7 +32,7 @@ type Editions = BTreeMap<EngagementId, (u64, u64)>;
 
 impl Campaigns {
     /// Runs background work while this node owns shard 0. Never returns.
-    pub async fn run_maintenance(self: Arc<Self>) {
+    pub(crate) async fn run_maintenance(self: Arc<Self>) {
         let (mut agreed, mut reported, mut was_used) = (None, Reported::default(), true);
         let mut team_revision = None;
         loop {

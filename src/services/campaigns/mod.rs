@@ -34,11 +34,10 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use futures_util::future::try_join_all;
 use metrics::gauge;
 
-pub use answers::{Answer, Answers};
+pub(crate) use answers::{Answer, Answers};
 pub(crate) use links::LinkError;
-pub use responses::Responses;
-pub use storage::Storage;
-pub use summary::{GROUPS_MAX, Page, Selection, VALUES_MAX};
+pub(crate) use storage::Storage;
+pub(crate) use summary::{GROUPS_MAX, Page, Selection, VALUES_MAX};
 pub(crate) use visitors::is_survey;
 
 use self::history::Mode;
@@ -109,7 +108,7 @@ pub enum CampaignError {
 
 /// Returns the API name of an immutable field.
 #[must_use]
-pub fn field_of(fixed: Fixed) -> &'static str {
+pub(crate) fn field_of(fixed: Fixed) -> &'static str {
     match fixed {
         Fixed::Steps => "engagement.steps",
         Fixed::SettleOn => "engagement.settle_on",
@@ -185,7 +184,7 @@ impl Campaigns {
 
     /// Whether the response store was full or nearly full at the last check. Only the owner of shard 0 checks it.
     #[must_use]
-    pub fn is_store_nearly_full(&self) -> bool {
+    pub(crate) fn is_store_nearly_full(&self) -> bool {
         self.is_store_nearly_full.load(Ordering::Relaxed)
     }
 

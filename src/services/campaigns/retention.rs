@@ -43,7 +43,7 @@ struct Schedule {
 
 impl Campaigns {
     /// Runs retention. Never returns.
-    pub async fn run_retention(self: Arc<Self>) {
+    pub(crate) async fn run_retention(self: Arc<Self>) {
         let mut schedule: Option<Schedule> = None;
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;

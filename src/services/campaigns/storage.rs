@@ -56,7 +56,7 @@ pub(super) struct Reported {
 
 impl Reported {
     /// Returns whether the size of the store keeps a campaign from users or visitors.
-    pub fn needs_space(&self) -> bool {
+    pub(crate) fn needs_space(&self) -> bool {
         self.level == Level::Full || self.visitor_limits.contains(&STORE_LIMIT)
     }
 }
@@ -90,7 +90,7 @@ impl Storage {
 
     /// Returns the number of responses to a campaign.
     #[must_use]
-    pub fn responses_of(&self, campaign: &Campaign) -> u64 {
+    pub(crate) fn responses_of(&self, campaign: &Campaign) -> u64 {
         self.usage_of(campaign).map(|usage| usage.responses).sum()
     }
 

@@ -16,12 +16,12 @@ use crate::ledger::responses::question_map::QuestionMap;
 use crate::ledger::responses::summary::{Interval, PageCursor, SummarySpec, Tally};
 
 /// Maximum number of distinct values of the attribute that a summary groups by.
-pub const VALUES_MAX: usize = 500;
+pub(crate) const VALUES_MAX: usize = 500;
 /// Limits on the distinct values among which a summary with `top` finds the largest.
 pub(super) const RANKED_VALUES_MAX: usize = 100_000;
 const RANKING_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Maximum number of groups in a summary.
-pub const GROUPS_MAX: usize = 10_000;
+pub(crate) const GROUPS_MAX: usize = 10_000;
 /// The number of shards that one summary scans concurrently.
 const SCANS_MAX: usize = 4;
 const CACHE_BYTES_MAX: usize = 32 * 1024 * 1024;

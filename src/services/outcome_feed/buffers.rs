@@ -40,7 +40,7 @@ impl Buffers {
     }
 
     /// Takes the oldest outcome, with its shard and sequence number.
-    pub async fn pop_oldest(&mut self, read: &dyn Read) -> Result<Option<(ShardId, u64, Outcome)>, BufferError> {
+    pub(crate) async fn pop_oldest(&mut self, read: &dyn Read) -> Result<Option<(ShardId, u64, Outcome)>, BufferError> {
         let filled = self.0.iter_mut().filter_map(|buffer| Some((buffer.waiting.front()?.1.at, buffer)));
         let Some((_, buffer)) = filled.min_by_key(|(at, _)| *at) else { return Ok(None) };
         let oldest = buffer.waiting.pop_front().map(|(sequence, outcome)| (buffer.shard, sequence, outcome));

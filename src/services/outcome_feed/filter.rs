@@ -16,7 +16,7 @@ pub struct Filter {
 impl Filter {
     /// Returns whether the filter matches every outcome.
     #[must_use]
-    pub fn takes_all(&self) -> bool {
+    pub(crate) fn takes_all(&self) -> bool {
         self.ids.is_empty() && self.campaigns.is_empty() && self.users.is_empty() && self.outcomes.is_empty()
     }
 

@@ -4,6 +4,6 @@
 //! outcomes, and [`readers`] stores the positions of named readers in the cluster.
 
 mod buffers;
-pub mod filter;
-pub mod pages;
-pub mod readers;
+pub(crate) mod filter;
+pub(crate) mod pages;
+pub(crate) mod readers;

@@ -16,7 +16,7 @@ use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
 use crate::protocol::api::cursor::Cursor;
 
 /// Delay between a notification and the next read. Outcomes arrive in bursts, and each read queries every shard.
-pub const READ_DELAY: Duration = Duration::from_millis(20);
+pub(crate) const READ_DELAY: Duration = Duration::from_millis(20);
 /// A smaller read would cost about as much.
 const FIRST_READ_MIN: usize = 8;
 /// At the end of the feed, a read returns only the few new outcomes, so a higher limit wastes little.
@@ -73,7 +73,7 @@ pub struct Expired {
 ///
 /// # Errors
 /// [`ReadError`].
-pub async fn states(read: &dyn Read) -> Result<Vec<FeedState>, ReadError> {
+pub(crate) async fn states(read: &dyn Read) -> Result<Vec<FeedState>, ReadError> {
     try_join_all((0..read.shard_count()).map(|shard| read.feed_state(ShardId(shard)))).await
 }
 
@@ -127,7 +127,7 @@ impl Feed {
     ///
     /// # Errors
     /// [`FeedError`].
-    pub async fn of_reader(read: Arc<dyn Read>, name: &ReaderName) -> Result<Feed, FeedError> {
+    pub(crate) async fn of_reader(read: Arc<dyn Read>, name: &ReaderName) -> Result<Feed, FeedError> {
         let states = states(read.as_ref()).await?;
         let position_of = |state: &FeedState| state.reader(name).map_or(state.before_oldest, |reader| reader.after);
         let positions: Vec<u64> = states.iter().map(position_of).collect();
@@ -145,12 +145,12 @@ impl Feed {
     }
 
     /// Rewinds to a cursor from a page that this feed returned.
-    pub fn go_back_to(&mut self, cursor: &Cursor) {
+    pub(crate) fn go_back_to(&mut self, cursor: &Cursor) {
         (self.last, self.positions) = (cursor.shard(), cursor.positions().to_vec());
     }
 
     /// Stops reading at `end`, which must be a cursor from this cluster.
-    pub fn end_at(&mut self, end: Cursor) {
+    pub(crate) fn end_at(&mut self, end: Cursor) {
         self.end = Some(end);
     }
 
@@ -229,12 +229,12 @@ impl Scan<'_> {
     }
 
     /// Iterates over the outcomes that have been read ahead.
-    pub fn upcoming(&self) -> impl Iterator<Item = &Outcome> {
+    pub(crate) fn upcoming(&self) -> impl Iterator<Item = &Outcome> {
         self.buffers.iter()
     }
 
     /// Finishes the scan with up to `limit` matching outcomes.
-    pub async fn into_page(mut self, limit: usize, filter: &Filter) -> Result<Page, FeedError> {
+    pub(crate) async fn into_page(mut self, limit: usize, filter: &Filter) -> Result<Page, FeedError> {
         let mut outcomes = Vec::new();
         while outcomes.len() < limit
             && let Some(next) = self.next(filter).await?

@@ -30,7 +30,7 @@ pub enum NoteError {
 ///
 /// # Errors
 /// [`NoteError`]. Some shards may have stored the position. The call is idempotent.
-pub async fn store_position(users: &dyn Users, name: &ReaderName, cursor: &Cursor) -> Result<(), NoteError> {
+pub(crate) async fn store_position(users: &dyn Users, name: &ReaderName, cursor: &Cursor) -> Result<(), NoteError> {
     update_shards(users, name, (0..).map(ShardId).zip(cursor.positions().iter().map(|after| Some(*after)))).await
 }
 
@@ -54,7 +54,7 @@ async fn update_shards(
 
 /// A reader's status across all shards.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ReaderStatus {
+pub(crate) struct ReaderStatus {
     pub cursor: Cursor,
     /// Number of unread outcomes.
     pub behind: u64,
@@ -76,7 +76,7 @@ impl ReaderStatus {
 ///
 /// # Errors
 /// [`ReadError`].
-pub async fn all(read: &dyn Read) -> Result<BTreeMap<ReaderName, ReaderStatus>, ReadError> {
+pub(crate) async fn all(read: &dyn Read) -> Result<BTreeMap<ReaderName, ReaderStatus>, ReadError> {
     Ok(statuses(&states(read).await?))
 }
 

@@ -32,7 +32,7 @@ pub trait Lookup: Send + Sync {
 }
 
 /// The operating system's resolver.
-pub struct SystemLookup;
+pub(crate) struct SystemLookup;
 
 #[async_trait]
 impl Lookup for SystemLookup {

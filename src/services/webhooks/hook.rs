@@ -167,7 +167,7 @@ impl Hook {
 
     /// Returns how long an unfinished response must be idle before it is posted, or `None` if none is posted.
     #[must_use]
-    pub fn idle_time(&self) -> Option<Millis> {
+    pub(crate) fn idle_time(&self) -> Option<Millis> {
         (self.format.is_some() && self.outcomes.is_empty()).then_some(self.partial_after.unwrap_or(PARTIAL_AFTER))
     }
 

@@ -26,12 +26,13 @@ use tokio::sync::{Notify, watch};
 use tokio::task::JoinHandle;
 use tracing::{info, warn};
 
-pub use addresses::{Addresses, Lookup, SystemLookup};
+pub(crate) use addresses::{Addresses, SystemLookup};
 pub(crate) use answers::{filter_warnings, receiving};
-pub use chat::{ChatFormat, Listener};
-pub use hook::{Failure, Hook, Rejections, WebhookSpec};
-pub use post::{HttpPost, Outgoing, Post, Received};
-pub use secret::Sealer;
+pub(crate) use chat::{ChatFormat, Listener};
+pub(crate) use hook::{Failure, Hook, Rejections, WebhookSpec};
+pub(crate) use post::HttpPost;
+pub use post::{Outgoing, Post, Received};
+pub(crate) use secret::Sealer;
 
 use crate::config::Secret;
 use crate::interfaces::calls::{CallError, Users};
@@ -55,7 +56,7 @@ const WEBHOOK_SHARD: ShardId = ShardId(0);
 /// Prefix of a webhook's note name and reader name.
 const PREFIX: &str = "webhook/";
 /// Maximum length of a webhook name.
-pub const NAME_MAX_BYTES: usize = 64 - PREFIX.len();
+pub(crate) const NAME_MAX_BYTES: usize = 64 - PREFIX.len();
 /// Polling interval for changes made through other nodes.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Interval between checks for readers at risk of losing outcomes. Each check reads every shard.
@@ -182,7 +183,7 @@ pub struct TestResult {
 ///
 /// # Errors
 /// Returns the reason that the name is invalid.
-pub fn note_name(name: &str) -> Result<NoteName, String> {
+pub(crate) fn note_name(name: &str) -> Result<NoteName, String> {
     if name.len() > NAME_MAX_BYTES {
         return Err(format!("must be at most {NAME_MAX_BYTES} bytes"));
     }
@@ -194,7 +195,7 @@ pub fn note_name(name: &str) -> Result<NoteName, String> {
 /// Shifts a webhook's cursors by `moved_by`, the amount by which a restore raised each shard's sequence numbers, so
 /// that sending resumes after the last delivered outcome. Returns `None` if the note needs no change.
 #[must_use]
-pub fn restored_note(name: &NoteName, text: &Payload, moved_by: &[u64]) -> Option<Payload> {
+pub(crate) fn restored_note(name: &NoteName, text: &Payload, moved_by: &[u64]) -> Option<Payload> {
     let mut hook: Hook = name.as_str().starts_with(PREFIX).then(|| serde_json::from_slice(&text.0).ok())??;
     let shift = |text: &str| {
         let cursor = Cursor::parse(text, u16::try_from(moved_by.len()).ok()?).ok()?;
@@ -475,7 +476,7 @@ impl Hooks {
     }
 
     /// Replaces the cluster secrets and triggers re-encryption of the webhook secrets.
-    pub fn take_cluster_secrets(&self, secrets: &[Secret]) {
+    pub(crate) fn take_cluster_secrets(&self, secrets: &[Secret]) {
         self.parts.sealer.replace(secrets);
         self.changed.notify_one();
     }
@@ -502,7 +503,7 @@ impl Hooks {
     }
 
     /// Runs a sender for each webhook while this node owns shard 0. Never returns.
-    pub async fn run_maintenance(self: Arc<Self>) {
+    pub(crate) async fn run_maintenance(self: Arc<Self>) {
         let mut running: BTreeMap<NoteName, SenderTask> = BTreeMap::new();
         let mut readers = ReaderMonitor::default();
         let mut state_gauges = gauges::StateGauges::default();

@@ -64,7 +64,7 @@ pub trait Post: Send + Sync {
 }
 
 /// Implements [`Post`] over HTTP.
-pub struct HttpPost {
+pub(crate) struct HttpPost {
     addresses: Addresses,
     proxy: Option<ProxyUrl>,
     /// A proxy variable that is set in the environment but has no effect.
@@ -81,16 +81,10 @@ struct Clients {
 }
 
 impl HttpPost {
-    /// Creates a transport that connects directly, and only where `addresses` allows.
+    /// Creates a transport that connects only where `addresses` allows, through `proxy` if there is one. Logs a hint if
+    /// the environment has a proxy variable that the operator may expect to apply.
     #[must_use]
-    pub fn new(addresses: Addresses) -> HttpPost {
-        HttpPost::with_proxy(addresses, None)
-    }
-
-    /// Creates a transport that sends through `proxy`, if there is one. Logs a hint if the environment has a proxy
-    /// variable that the operator may expect to apply.
-    #[must_use]
-    pub fn with_proxy(addresses: Addresses, proxy: Option<ProxyUrl>) -> HttpPost {
+    pub fn new(addresses: Addresses, proxy: Option<ProxyUrl>) -> HttpPost {
         let is_set = |name: &&str| std::env::var_os(name).is_some_and(|value| !value.is_empty());
         let ignored_variable = match &proxy {
             Some(_) => ["NO_PROXY", "no_proxy"].into_iter().find(is_set),
@@ -209,7 +203,7 @@ fn cause_in_body(body: &str, url: &Url) -> Option<String> {
 mod tests {
     use super::*;
     use crate::config::Secret;
-    use crate::services::webhooks::{Lookup, SystemLookup};
+    use crate::services::webhooks::addresses::{Lookup, SystemLookup};
 
     /// Resolves `localhost` and no other name.
     struct OnlyLocalhost;
@@ -228,7 +222,7 @@ mod tests {
         let port = listener.local_addr().unwrap().port();
         let addresses = Addresses { allowed: Vec::new(), is_local: false, lookup: Arc::new(OnlyLocalhost) };
         let proxy = ProxyUrl::parse(&Secret::new(format!("http://127.0.0.1:{port}"))).unwrap();
-        let post = HttpPost::with_proxy(addresses.clone(), Some(proxy));
+        let post = HttpPost::new(addresses.clone(), Some(proxy));
         for host in ["localhost", "127.0.0.1"] {
             let url = format!("https://{host}:{port}/");
             let outgoing = Outgoing { url, id: "id".to_owned(), seconds: 0, signature: "v1,".to_owned(), body: Bytes::new() };
@@ -266,7 +260,7 @@ mod tests {
             ("http://127.0.0.1:3128", "http://localhost:8080/", true),
         ] {
             let addresses = Addresses { allowed: Vec::new(), is_local: true, lookup: Arc::new(SystemLookup) };
-            let post = HttpPost::with_proxy(addresses, Some(ProxyUrl::parse(&Secret::new(proxy)).unwrap()));
+            let post = HttpPost::new(addresses, Some(ProxyUrl::parse(&Secret::new(proxy)).unwrap()));
             assert_eq!(post.proxy_for(&Url::parse(url).unwrap()).is_some(), is_proxied, "{url} with {proxy}");
         }
     }

@@ -33,7 +33,7 @@ const READ_BYTES: u64 = 4 * 1024 * 1024;
 
 /// Why the data directories cannot be backed up.
 #[derive(Debug, thiserror::Error)]
-pub enum DataDirError {
+pub(crate) enum DataDirError {
     #[error("{} holds no data of a cluster member; hint: name a node's node.data_dir, which contains node.json and log", .0.display())]
     NoData(PathBuf),
     #[error("{} and {} belong to different clusters; hint: name the directories of one cluster", .0.display(), .1.display())]
@@ -67,7 +67,7 @@ struct Replica {
 }
 
 /// The data directories of stopped nodes of one cluster. All methods block.
-pub struct DataDirs {
+pub(crate) struct DataDirs {
     pub cluster_id: String,
     directories: Vec<DataDir>,
     /// The replicas of each shard, the most advanced log first.
@@ -77,7 +77,7 @@ pub struct DataDirs {
 }
 
 /// A shard after its whole log was applied.
-pub struct RecoveredShard {
+pub(crate) struct RecoveredShard {
     pub directory: PathBuf,
     /// The time of the last entry, in ms since the Unix epoch.
     pub last_entry_ms: u64,

@@ -114,7 +114,7 @@ impl<W: Write> Writer<W> {
 }
 
 /// Reads a backup, shard by shard.
-pub struct BackupReader<R> {
+pub(crate) struct BackupReader<R> {
     input: R,
     all: Xxh3,
 }

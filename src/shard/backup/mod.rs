@@ -5,6 +5,6 @@
 //! nodes, as `shards::export` does from running owners.
 
 mod campaigns;
-pub mod data_dir;
-pub mod file;
-pub mod restore;
+pub(crate) mod data_dir;
+pub(crate) mod file;
+pub(crate) mod restore;

@@ -123,50 +123,21 @@ impl Input {
     }
 }
 
-/// Reads a whole backup and verifies that it can be restored. Calls `done` with the number of shards read so far.
-/// Blocks.
+/// Reads a whole backup and verifies that it can be restored, and that it has `shard_count` shards if that is given.
+/// Calls `done` with the number of shards read so far. Blocks.
 ///
 /// # Errors
-/// [`RestoreError::File`] and [`RestoreError::Shard`].
-pub fn check(path: &Path, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
-    check_input(Input::open(path)?, None, done)
-}
-
-/// Like [`check`], but also verifies that the backup has `shard_count` shards.
-///
-/// # Errors
-/// The errors of [`check`], and [`RestoreError::ShardCount`].
-pub fn check_for(path: &Path, shard_count: u16, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
-    check_input(Input::open(path)?, Some(shard_count), done)
-}
-
-/// Like [`check_for`], but reads from `input`. `None` accepts any number of shards.
-///
-/// # Errors
-/// The errors of [`check_for`].
-pub fn check_input(input: Input, shard_count: Option<u16>, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
+/// [`RestoreError::File`], [`RestoreError::Shard`] and [`RestoreError::ShardCount`].
+pub(crate) fn check(input: Input, shard_count: Option<u16>, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
     read_shards(input, shard_count, rebuild_for_verification, verify_responses, done)
 }
 
-/// Restores a backup into a directory that contains no node data. Calls `done` with the number of shards restored so
-/// far. Blocks.
+/// Restores a backup into a directory that contains no node data. Passes each shard's ledger to `inspect`, and calls
+/// `done` with the number of shards restored so far. Blocks.
 ///
 /// # Errors
 /// [`RestoreError`].
-pub fn restore(path: &Path, node: &NewNode<'_>, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
-    restore_input(Input::open(path)?, node, done)
-}
-
-/// Like [`restore`], but reads from `input`.
-///
-/// # Errors
-/// [`RestoreError`].
-pub fn restore_input(input: Input, node: &NewNode<'_>, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
-    restore_and_inspect(input, node, |_| {}, done)
-}
-
-/// Like [`restore_input`], and passes each shard's ledger to `inspect`.
-pub(crate) fn restore_and_inspect(
+pub(crate) fn restore(
     input: Input,
     node: &NewNode<'_>,
     mut inspect: impl FnMut(&Ledger),

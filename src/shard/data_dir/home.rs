@@ -74,8 +74,8 @@ impl Home {
     }
 
     /// Whether a join has started and not yet completed.
-    #[must_use]
-    pub fn is_joining(&self) -> bool {
+    #[cfg(test)]
+    pub(crate) fn is_joining(&self) -> bool {
         matches!(*self.stored(), Some(IdentityFile::Joining { .. }))
     }
 
@@ -103,7 +103,7 @@ impl Home {
     ///
     /// # Errors
     /// Returns an I/O error if `node.json` cannot be removed.
-    pub fn give_up_join(&self) -> Result<(), ShardError> {
+    pub(crate) fn give_up_join(&self) -> Result<(), ShardError> {
         let mut stored = self.stored();
         if matches!(*stored, Some(IdentityFile::Joining { .. })) {
             if let Some(folder) = &self.folder {
@@ -146,7 +146,7 @@ impl Home {
 
     /// Whether this node was bootstrapped or restored and has not yet recorded that all groups are on disk.
     #[must_use]
-    pub fn is_founding(&self) -> bool {
+    pub(crate) fn is_founding(&self) -> bool {
         matches!(*self.stored(), Some(IdentityFile::Founding(_)))
     }
 

@@ -9,14 +9,14 @@ use crate::shard::error::ShardError;
 use crate::shard::files;
 
 /// Folder in the data directory that gets one numbered subfolder per move.
-pub const FOLDER: &str = "set-aside";
+pub(crate) const FOLDER: &str = "set-aside";
 /// Subfolder for a move in progress. The next start finishes an interrupted move.
 const UNFINISHED: &str = "unfinished";
 /// Maximum number of numbered subfolders, so that a node that repeatedly sets its data aside cannot fill the disk
 /// unnoticed.
 const TIMES_MAX: usize = 4;
 /// The files and folders that make up a node's data. Secrets and unrelated files are excluded.
-pub const DATA: [&str; 11] = [
+pub(crate) const DATA: [&str; 11] = [
     "node.json",
     "members.json",
     "disks.json",
@@ -30,7 +30,7 @@ pub const DATA: [&str; 11] = [
     "left",
 ];
 /// Staging folder of a restore. If it exists without `node.json`, a restore is unfinished. Otherwise it is ignored.
-pub const RESTORING: &str = "snapshots.unfinished";
+pub(crate) const RESTORING: &str = "snapshots.unfinished";
 
 /// An error while setting data aside.
 #[derive(Debug, thiserror::Error)]
@@ -48,7 +48,7 @@ pub enum SetAsideError {
 ///
 /// # Errors
 /// Returns [`SetAsideError`]. [`finish`] completes a partial move.
-pub fn set_aside(data_dir: &Path) -> Result<Option<PathBuf>, SetAsideError> {
+pub(crate) fn set_aside(data_dir: &Path) -> Result<Option<PathBuf>, SetAsideError> {
     let _lock = FolderLock::take(data_dir)?;
     let finished = resume(data_dir)?;
     // Move an old staging folder first. Left alone in the directory, it would indicate an interrupted restore.
@@ -61,7 +61,7 @@ pub fn set_aside(data_dir: &Path) -> Result<Option<PathBuf>, SetAsideError> {
 ///
 /// # Errors
 /// As [`set_aside`].
-pub fn make_room(data_dir: &Path) -> Result<Option<PathBuf>, SetAsideError> {
+pub(crate) fn make_room(data_dir: &Path) -> Result<Option<PathBuf>, SetAsideError> {
     let _lock = FolderLock::take(data_dir)?;
     let restoring = data_dir.join(RESTORING);
     let made = std::fs::create_dir_all(&restoring).and_then(|()| files::sync_folder(&restoring));
@@ -75,7 +75,7 @@ pub fn make_room(data_dir: &Path) -> Result<Option<PathBuf>, SetAsideError> {
 ///
 /// # Errors
 /// [`SetAsideError`].
-pub fn finish(data_dir: &Path) -> Result<(), SetAsideError> {
+pub(crate) fn finish(data_dir: &Path) -> Result<(), SetAsideError> {
     if !data_dir.join(FOLDER).join(UNFINISHED).exists() {
         return Ok(());
     }

@@ -41,7 +41,7 @@ impl NodeAdvances {
 
 /// The state of a shard and its node that the pace depends on.
 #[derive(Clone, Copy)]
-pub struct Workload {
+pub(crate) struct Workload {
     pub is_sweeping: bool,
     /// The shard's rule version allows several sweep steps in one entry, and no urgent command would wait for them.
     pub may_take_several: bool,
@@ -50,7 +50,7 @@ pub struct Workload {
 }
 
 /// The pace of one shard.
-pub struct AdvancePace {
+pub(crate) struct AdvancePace {
     node: NodeAdvances,
     in_flight: Option<InProgressGuard>,
     /// When the last `Advance` was proposed, if it was a single sweep step.

@@ -57,7 +57,7 @@ impl RaftGroup {
     }
 
     /// Removes a learner. Does nothing if the node is not a member.
-    pub async fn remove_learner(&self, node: NodeId) -> Result<(), ChangeError> {
+    pub(crate) async fn remove_learner(&self, node: NodeId) -> Result<(), ChangeError> {
         let _lock = self.changing.try_lock().map_err(|_| ChangeError::Busy)?;
         let members = self.led_members()?;
         if members.voters.contains(&node) {
@@ -72,7 +72,7 @@ impl RaftGroup {
     }
 
     /// The members, if this node leads.
-    pub fn led_members(&self) -> Result<Members, ChangeError> {
+    pub(crate) fn led_members(&self) -> Result<Members, ChangeError> {
         if let Some(reason) = self.failure() {
             return Err(ChangeError::Failed(reason));
         }

@@ -73,7 +73,7 @@ impl CommitClock {
     }
 
     /// For a hello, detach, visibility change or deferral of a user's only connection.
-    pub fn schedule_page_view(&self) -> Option<Instant> {
+    pub(crate) fn schedule_page_view(&self) -> Option<Instant> {
         self.page_views.schedule()
     }
 }

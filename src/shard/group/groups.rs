@@ -11,13 +11,13 @@ use crate::shard::replication::endpoint::GroupEndpoint;
 use crate::shard::types::META_GROUP;
 
 /// The shard groups and the metadata group.
-pub struct Groups {
+pub(crate) struct Groups {
     pub shards: Vec<Slot>,
     pub meta: Arc<MetaGroup>,
 }
 
 /// Holds a shard's current group.
-pub struct Slot {
+pub(crate) struct Slot {
     pub current: ArcSwap<Group>,
     /// Held while the group is being replaced.
     pub replacing: tokio::sync::Mutex<()>,

@@ -23,7 +23,7 @@ impl Hold {
     }
 
     /// Notifies the requester that nothing is in flight.
-    pub fn notify_held(&mut self) {
+    pub(crate) fn notify_held(&mut self) {
         if let Some(held) = self.held.take() {
             // The requester may have timed out.
             held.send(()).ok();

@@ -17,7 +17,7 @@ use crate::telemetry::names;
 use crate::util::clock;
 
 /// The recipient of a command's result. All variants except `Caller` are the proposer's own commands.
-pub enum Waiter {
+pub(crate) enum Waiter {
     /// An external caller, which receives the reply and the effects.
     Caller(Done),
     /// An `Advance` and the readers waiting for it. The proposer runs its effects.
@@ -31,7 +31,7 @@ pub enum Waiter {
 }
 
 /// The result of one of the proposer's own commands.
-pub enum OwnResult {
+pub(crate) enum OwnResult {
     /// An `Advance` was applied. The readers still have to be notified.
     Advanced { effects: Vec<Effect>, readers: Vec<oneshot::Sender<()>> },
     /// An `Advance` failed or its result is unknown. The readers' channels are dropped.
@@ -47,7 +47,7 @@ pub enum OwnResult {
 }
 
 /// One shard's in-flight entries, oldest first.
-pub struct InFlight {
+pub(crate) struct InFlight {
     entries: VecDeque<Entry>,
     commit_seconds: Histogram,
     entry_commands: Histogram,
@@ -62,7 +62,7 @@ struct Entry {
 
 /// When an entry and its commands began to wait.
 #[derive(Clone, Copy)]
-pub struct Timing {
+pub(crate) struct Timing {
     pub proposed_at: Instant,
     /// The earliest time at which a user's command was due. `None` if the entry has no such command.
     pub waiting_since: Option<Instant>,

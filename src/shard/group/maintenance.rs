@@ -34,7 +34,7 @@ const REPLAY_PER_SNAPSHOT: u32 = 3;
 const KEEP_BYTES_MIN: u64 = 512 * 1024;
 
 /// A group's maintenance task.
-pub struct Maintenance {
+pub(crate) struct Maintenance {
     pub raft: Raft,
     pub machine: Arc<MachineShared>,
     pub log: Arc<LogShared>,

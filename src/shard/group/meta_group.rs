@@ -83,7 +83,7 @@ impl MetaGroup {
 
     /// The term in which this node leads, set once it has applied an entry of that term.
     #[must_use]
-    pub fn leading(&self) -> watch::Receiver<Option<u64>> {
+    pub(crate) fn leading(&self) -> watch::Receiver<Option<u64>> {
         self.leading.clone()
     }
 
@@ -97,7 +97,8 @@ impl MetaGroup {
     ///
     /// # Errors
     /// Returns [`ReadError`] if this node is not the leader, or a quorum does not confirm it in time.
-    pub async fn linearize(&self, timeout: Duration) -> Result<(), ReadError> {
+    #[cfg(test)]
+    pub(crate) async fn linearize(&self, timeout: Duration) -> Result<(), ReadError> {
         let linearized = self.core.raft.ensure_linearizable(ReadPolicy::ReadIndex);
         match tokio::time::timeout(timeout, linearized).await {
             Ok(Ok(_)) => Ok(()),
@@ -131,7 +132,7 @@ impl MetaGroup {
     ///
     /// # Errors
     /// [`ChangeError`].
-    pub async fn remove_learner(&self, node: NodeId) -> Result<(), ChangeError> {
+    pub(crate) async fn remove_learner(&self, node: NodeId) -> Result<(), ChangeError> {
         self.core.remove_learner(node).await
     }
 
@@ -145,7 +146,7 @@ impl MetaGroup {
 
     /// Whether the group has failed permanently, in which case the process must exit.
     #[must_use]
-    pub fn is_failed(&self) -> bool {
+    pub(crate) fn is_failed(&self) -> bool {
         self.core.is_failed()
     }
 

@@ -9,7 +9,7 @@
 pub(super) mod shard_group;
 pub(super) mod groups;
 pub(super) mod raft_group;
-pub mod meta_group;
+pub(crate) mod meta_group;
 pub(super) mod maintenance;
 mod truncate;
 pub(super) mod proposer;

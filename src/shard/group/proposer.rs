@@ -57,7 +57,7 @@ const DUE_SLEEP_MAX: Duration = Duration::from_secs(10);
 static AHEAD_WARNINGS: LazyLock<LogThrottle> = LazyLock::new(LogThrottle::default);
 
 /// The dependencies of a [`Proposer`].
-pub struct ProposerParts {
+pub(crate) struct ProposerParts {
     pub shard: ShardId,
     pub raft: Raft,
     pub log: Arc<LogShared>,
@@ -81,14 +81,14 @@ pub struct ProposerParts {
 
 /// A period in which this node owns the shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Leadership {
+pub(crate) struct Leadership {
     pub term: u64,
     /// Monotonic time at which the takeover was proposed. A quorum acknowledged this node at or after that time.
     pub proposed_ms: u64,
 }
 
 /// One shard's proposer.
-pub struct Proposer {
+pub(crate) struct Proposer {
     parts: ProposerParts,
     stage: Stage,
     stamper: Stamper,

@@ -80,12 +80,12 @@ impl Queue {
     }
 
     /// Like [`Queue::push`], for a command of a page view.
-    pub fn push_page_view(&self, command: Command, done: Done) {
+    pub(crate) fn push_page_view(&self, command: Command, done: Done) {
         self.push_until(command, done, self.clock.schedule_page_view());
     }
 
     /// Like [`Queue::push`], for a command that no client waits for.
-    pub fn push_quiet(&self, command: Command, done: Done) {
+    pub(crate) fn push_quiet(&self, command: Command, done: Done) {
         let guard = self.quiet.enter();
         let done = Box::new(move |result| {
             drop(guard);
@@ -95,7 +95,7 @@ impl Queue {
     }
 
     /// Whether a quiet command has not been applied yet.
-    pub fn has_quiet(&self) -> bool {
+    pub(crate) fn has_quiet(&self) -> bool {
         self.quiet.is_busy()
     }
 
@@ -135,13 +135,13 @@ impl Queue {
 
     /// The earliest deadline, possibly in the past, or `None` if the commands need not wait. An entry that is proposed
     /// for another reason includes the delayed commands.
-    pub fn held_until(&self) -> Option<Instant> {
+    pub(crate) fn held_until(&self) -> Option<Instant> {
         let waiting = self.waiting();
         waiting.held_until.filter(|_| !waiting.commands.is_empty())
     }
 
     /// Requests an `Advance`. The receiver completes when it is applied, and gets an error if it fails.
-    pub fn request_advance(&self) -> oneshot::Receiver<()> {
+    pub(crate) fn request_advance(&self) -> oneshot::Receiver<()> {
         let (done, is_done) = oneshot::channel();
         let mut waiting = self.waiting();
         if !waiting.is_closed {
@@ -153,7 +153,7 @@ impl Queue {
     }
 
     /// Takes the readers that are waiting for an `Advance`.
-    pub fn take_readers(&self) -> Vec<oneshot::Sender<()>> {
+    pub(crate) fn take_readers(&self) -> Vec<oneshot::Sender<()>> {
         mem::take(&mut self.waiting().readers)
     }
 
@@ -185,7 +185,7 @@ impl Queue {
     }
 
     /// Rejects all queued commands and readers.
-    pub fn reject_all(&self) {
+    pub(crate) fn reject_all(&self) {
         let rejected = {
             let mut waiting = self.waiting();
             waiting.bytes = 0;

@@ -66,10 +66,10 @@ pub struct Common {
 }
 
 /// Added to the name of a group's folder, for the staging folder of a repair.
-pub const STAGING_EXTENSION: &str = "repair";
+pub(crate) const STAGING_EXTENSION: &str = "repair";
 
 /// The folder of a group's snapshot and response store.
-pub fn snapshot_folder(data_dir: &Path, group: ShardId) -> PathBuf {
+pub(crate) fn snapshot_folder(data_dir: &Path, group: ShardId) -> PathBuf {
     data_dir.join("snapshots").join(group_name(group))
 }
 
@@ -125,7 +125,7 @@ struct Running {
 }
 
 /// Builds the openraft configuration.
-pub fn raft_config(tuning: &Tuning) -> Result<Arc<Config>, ShardError> {
+pub(crate) fn raft_config(tuning: &Tuning) -> Result<Arc<Config>, ShardError> {
     let config = Config {
         cluster_name: "engage".to_owned(),
         heartbeat_interval: tuning.heartbeat_ms,
@@ -253,14 +253,14 @@ impl RaftGroup {
     }
 
     /// Whether this node is the only voter.
-    pub async fn is_alone(&self) -> Result<bool, ShardError> {
+    pub(crate) async fn is_alone(&self) -> Result<bool, ShardError> {
         let me = self.me.0;
         let is_alone = self.raft.with_raft_state(move |state| state.membership_state.effective().voter_ids().eq([me]));
         is_alone.await.map_err(|error| ShardError::Raft { shard: self.id, reason: error.to_string() })
     }
 
     /// The group's other voters and learners.
-    pub async fn other_nodes(&self) -> Result<Vec<NodeId>, ShardError> {
+    pub(crate) async fn other_nodes(&self) -> Result<Vec<NodeId>, ShardError> {
         let me = self.me;
         let nodes = self.raft.with_raft_state(move |state| {
             state.membership_state.effective().nodes().map(|(node, _)| NodeId(*node)).filter(|node| *node != me).collect()
@@ -269,7 +269,7 @@ impl RaftGroup {
     }
 
     /// Reads openraft's metrics. `read` must be quick, because it blocks openraft.
-    pub fn with_metrics<T>(&self, read: impl FnOnce(&Metrics) -> T) -> T {
+    pub(crate) fn with_metrics<T>(&self, read: impl FnOnce(&Metrics) -> T) -> T {
         read(&self.raft.metrics().borrow_watched())
     }
 
@@ -286,7 +286,7 @@ impl RaftGroup {
     }
 
     /// Whether the group has failed permanently.
-    pub fn is_failed(&self) -> bool {
+    pub(crate) fn is_failed(&self) -> bool {
         self.is_failed.load(Ordering::Acquire) || self.machine.is_broken()
     }
 

@@ -128,7 +128,7 @@ impl Group {
     }
 
     /// Waits until this node leads the group and has applied all earlier entries.
-    pub async fn wait_until_served(&self, timeout: Duration) -> Result<(), ShardError> {
+    pub(crate) async fn wait_until_served(&self, timeout: Duration) -> Result<(), ShardError> {
         let shard = self.shard();
         let waited_ms = u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX);
         let mut serving = self.serving.clone();
@@ -146,7 +146,7 @@ impl Group {
     }
 
     /// Whether this node leads and has completed its takeover.
-    pub fn is_served(&self) -> bool {
+    pub(crate) fn is_served(&self) -> bool {
         self.serving.borrow().is_some()
     }
 
@@ -217,7 +217,7 @@ impl Group {
     }
 
     /// Stops the group and waits until it can no longer acknowledge or store anything.
-    pub async fn stop_completely(&self) -> Result<(), ShardError> {
+    pub(crate) async fn stop_completely(&self) -> Result<(), ShardError> {
         self.stop(Duration::from_millis(self.core.tuning.stop_timeout_ms)).await;
         if self.core.has_ended(END_TIMEOUT).await {
             return Ok(());

@@ -15,7 +15,7 @@ use crate::shard::types::{Vote, group_name};
 
 impl RaftGroup {
     /// Starts an election in each of this node's turns until the group has a new leader.
-    pub async fn run_succession(&self, ended: NodeId) {
+    pub(crate) async fn run_succession(&self, ended: NodeId) {
         let Some((rank, count)) = self.succession_rank(ended) else { return };
         // An election takes less than one turn, unless a disk is slow.
         let turn = Duration::from_millis(self.tuning.heartbeat_ms / 2);

@@ -24,7 +24,7 @@ const FASTEST_FOR: Duration = Duration::from_secs(10);
 
 /// The speed of all sweeps on a node.
 #[derive(Default)]
-pub struct SweepRate {
+pub(crate) struct SweepRate {
     /// The speed, and the time of the last command. Without recent commands, the speed is [`STEPS_MAX`].
     limit: Option<(f64, Instant)>,
     slowed_at: Option<Instant>,
@@ -69,7 +69,7 @@ fn is_recent(moment: Instant) -> bool {
 
 /// A shard's fastest recent commit, which estimates the time that its disks and network need.
 #[derive(Default)]
-pub struct FastestCommit(Option<(Duration, Instant)>);
+pub(crate) struct FastestCommit(Option<(Duration, Instant)>);
 
 impl FastestCommit {
     /// Records a commit, and returns the delay above which a command is late. That allows for one entry before the

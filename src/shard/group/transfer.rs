@@ -46,7 +46,7 @@ impl RaftGroup {
     }
 
     /// The voters that are ready to take over.
-    pub fn successors(&self) -> Vec<NodeId> {
+    pub(crate) fn successors(&self) -> Vec<NodeId> {
         let Ok(members) = self.led_members() else { return Vec::new() };
         let others = members.voters.iter().copied().filter(|node| *node != self.me);
         others.filter(|node| self.check_successor(&members, *node).is_ok()).collect()

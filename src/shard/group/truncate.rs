@@ -16,7 +16,7 @@ const REPEAT_EVERY: Duration = Duration::from_secs(1);
 
 impl RaftGroup {
     /// Waits until the stored snapshot covers the entry `index`, building one if necessary.
-    pub async fn snapshot_through(&self, index: u64) -> io::Result<()> {
+    pub(crate) async fn snapshot_through(&self, index: u64) -> io::Result<()> {
         // A repair in progress needs the log.
         drop(self.snapshots.installing.write().await);
         let _turn = self.snapshot_turns.acquire().await.map_err(io::Error::other)?;
@@ -25,7 +25,7 @@ impl RaftGroup {
     }
 
     /// Purges the log through the entry `index`, which the snapshot must cover.
-    pub async fn purge_through(&self, index: u64) -> io::Result<()> {
+    pub(crate) async fn purge_through(&self, index: u64) -> io::Result<()> {
         let is_done = |metrics: &Metrics| metrics.purged.map_or(0, |purged| purged.index) >= index;
         let request = |is_repeat: bool| async move {
             // openraft keeps the entries that it is sending, so switch slow replicas to a snapshot.

@@ -126,7 +126,7 @@ impl Committer {
     }
 
     /// How long the current write or rewrite has taken so far. Zero while the thread is idle. Never blocks.
-    pub fn busy_for(&self) -> Duration {
+    pub(crate) fn busy_for(&self) -> Duration {
         match self.busy_since_ms.load(Ordering::Relaxed) {
             0 => Duration::ZERO,
             since_ms => Duration::from_millis(clock::monotonic_ms().saturating_sub(since_ms)),

@@ -143,7 +143,7 @@ impl Records for DiskRecords<'_> {
 #[cfg(test)]
 impl Disk {
     /// Flushes the memtables to tables, as the database does when they are full.
-    pub fn make_tables(&self) {
+    pub(crate) fn make_tables(&self) {
         let open = self.opened().unwrap();
         for keyspace in [&open.entries, &open.marks] {
             keyspace.rotate_memtable_and_wait().unwrap();
@@ -151,7 +151,7 @@ impl Disk {
     }
 
     /// Flips a bit of an entry.
-    pub fn corrupt_entry(&self, shard: ShardId, index: u64) {
+    pub(crate) fn corrupt_entry(&self, shard: ShardId, index: u64) {
         let open = self.opened().unwrap();
         let mut record = open.entries.get(entry_key(shard, index)).unwrap().unwrap().to_vec();
         *record.last_mut().unwrap() ^= 1;

@@ -13,7 +13,7 @@ use crate::util::clock;
 type Job = Box<dyn FnOnce() + Send>;
 
 /// A handle to the thread, which ends when the handle is dropped. The simulation has no thread.
-pub struct DiskThread(Option<mpsc::Sender<Job>>);
+pub(crate) struct DiskThread(Option<mpsc::Sender<Job>>);
 
 impl DiskThread {
     pub fn start() -> Result<DiskThread, ShardError> {

@@ -41,7 +41,7 @@ struct GroupMark {
 type GroupMarks = BTreeMap<ShardId, GroupMark>;
 
 /// The high-water marks of all groups in one database.
-pub struct HighWaterMark {
+pub(crate) struct HighWaterMark {
     /// Path of the database.
     log: PathBuf,
     state: Mutex<State>,
@@ -56,7 +56,7 @@ struct State {
 }
 
 /// Whether no mark was ever written for the database in `log`. If so, nothing was ever synced or acknowledged.
-pub fn is_blank(log: &Path) -> bool {
+pub(crate) fn is_blank(log: &Path) -> bool {
     match std::fs::metadata(path_of(log)) {
         Ok(metadata) => metadata.len() == 0,
         Err(error) => error.kind() == io::ErrorKind::NotFound,
@@ -155,7 +155,7 @@ impl HighWaterMark {
 
 /// The votes and last log IDs in a write.
 #[derive(Default)]
-pub struct Ends {
+pub(crate) struct Ends {
     votes: Vec<(ShardId, Vote)>,
     ends: Vec<(ShardId, Option<LogId>)>,
 }

@@ -13,7 +13,7 @@ pub(super) mod raft_log;
 pub(super) mod committer;
 pub(super) mod disk;
 pub(super) mod ram_disk;
-pub mod slow_disk;
+pub(crate) mod slow_disk;
 pub(super) mod record;
 pub(super) mod recovery;
 pub(super) mod sizes;

@@ -17,7 +17,7 @@ const CHECK_EVERY: Duration = Duration::from_secs(1);
 const REQUIRED: [&str; 2] = ["version", "keyspaces"];
 
 /// The folder of an open database, as it was last seen.
-pub struct Presence {
+pub(crate) struct Presence {
     /// Kept open, so that no other folder gets its inode number.
     folder: File,
     /// The number of the newest journal, which never decreases.

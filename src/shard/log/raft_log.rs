@@ -33,7 +33,7 @@ const STEP_BYTES_MAX: u64 = 1024 * 1024;
 
 /// A group's log. Clones share it.
 #[derive(Clone)]
-pub struct GroupLog {
+pub(crate) struct GroupLog {
     shared: Arc<LogShared>,
     /// `None` with `storage = "memory"`.
     disk: Option<LogDisk>,
@@ -76,22 +76,22 @@ impl LogShared {
     }
 
     /// See [`Tail::take_committed`].
-    pub fn take_committed(&self, written_index: u64) -> Option<LogId> {
+    pub(crate) fn take_committed(&self, written_index: u64) -> Option<LogId> {
         self.tail().take_committed(written_index)
     }
 
     /// Size of the retained entries.
-    pub fn kept_bytes(&self) -> u64 {
+    pub(crate) fn kept_bytes(&self) -> u64 {
         self.tail().sizes().kept_bytes()
     }
 
     /// Size of the entries after `index`.
-    pub fn bytes_after(&self, index: Option<u64>) -> u64 {
+    pub(crate) fn bytes_after(&self, index: Option<u64>) -> u64 {
         self.tail().sizes().bytes_after(index)
     }
 
     /// Returns the last index that can be purged while keeping about `bytes` of the newest entries.
-    pub fn last_beyond(&self, bytes: u64) -> Option<u64> {
+    pub(crate) fn last_beyond(&self, bytes: u64) -> Option<u64> {
         self.tail().sizes().last_beyond(bytes)
     }
 
@@ -101,17 +101,17 @@ impl LogShared {
     }
 
     /// The last purged entry.
-    pub fn purged(&self) -> Option<LogId> {
+    pub(crate) fn purged(&self) -> Option<LogId> {
         self.tail().purged()
     }
 
     /// This node's latest vote in the group.
-    pub fn vote(&self) -> Option<Vote> {
+    pub(crate) fn vote(&self) -> Option<Vote> {
         self.tail().vote()
     }
 
     /// Whether the sync of a vote finished within the last `span`.
-    pub fn has_synced_vote_within(&self, span: Duration) -> bool {
+    pub(crate) fn has_synced_vote_within(&self, span: Duration) -> bool {
         self.vote_synced_at().is_some_and(|at| clock::monotonic().saturating_duration_since(at) < span)
     }
 
@@ -125,7 +125,7 @@ impl LogShared {
     }
 
     /// The monotonic time at which the last commands were appended, or at which the log was opened.
-    pub fn commands_appended_ms(&self) -> u64 {
+    pub(crate) fn commands_appended_ms(&self) -> u64 {
         self.commands_appended_ms.load(Ordering::Acquire)
     }
 
@@ -135,7 +135,7 @@ impl LogShared {
     }
 
     /// Whether the current write will never finish.
-    pub async fn is_stuck(&self) -> bool {
+    pub(crate) async fn is_stuck(&self) -> bool {
         let Some(store) = self.store.as_ref().filter(|store| store.is_slow()).cloned() else { return false };
         // A panic in the check also means that the store is broken.
         blocking::run(move || store.is_stuck()).await.unwrap_or(true)
@@ -224,7 +224,7 @@ fn to_range(range: impl RangeBounds<u64>) -> Range<u64> {
 }
 
 /// Approximate encoded size.
-pub fn entry_bytes(entry: &Entry) -> u64 {
+pub(crate) fn entry_bytes(entry: &Entry) -> u64 {
     match &entry.payload {
         EntryPayload::Normal(data) => ENTRY_BYTES + data.bytes(),
         EntryPayload::Blank | EntryPayload::Membership(_) => ENTRY_BYTES,

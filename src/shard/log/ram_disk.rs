@@ -48,12 +48,6 @@ impl RamDisk {
         lost_count + usize::from(std::mem::take(&mut medium.is_writing))
     }
 
-    /// The number of unsynced writes.
-    #[must_use]
-    pub fn unsynced_count(&self) -> usize {
-        self.medium().unsynced.len()
-    }
-
     /// Sets the latency of each later write.
     pub fn slow_down(&self, pause: Duration) {
         self.medium().pause = pause;

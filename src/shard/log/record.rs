@@ -10,7 +10,7 @@ use crate::ledger::model::version::Version;
 use crate::shard::types::{Data, Entry};
 
 /// The base record version, used for every record without commands.
-pub const VERSION: u8 = 2;
+pub(crate) const VERSION: u8 = 2;
 /// The highest record version. Each later rule version adds one, used only for records that need those rules.
 const NEWEST: u8 = VERSION + (Version::NEWEST.0 - Version::FIRST.0) as u8;
 /// Length of the header.
@@ -19,7 +19,7 @@ pub const HEAD_BYTES: usize = 1 + 8;
 const USUAL_BYTES: usize = 512;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum RecordError {
+pub(crate) enum RecordError {
     #[error("record is truncated")]
     Short,
     #[error("unsupported record version {0}")]
@@ -46,7 +46,7 @@ fn encode_as<T: Serialize>(version: u8, key: &[u8], value: &T) -> Vec<u8> {
 /// Encodes a log entry. An entry that needs newer rules gets a higher record version, so that an older binary reports a
 /// version mismatch instead of damage.
 #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
-pub fn encode_entry(key: &[u8], entry: &Entry) -> Vec<u8> {
+pub(crate) fn encode_entry(key: &[u8], entry: &Entry) -> Vec<u8> {
     let needed = match &entry.payload {
         EntryPayload::Normal(Data::Commands(batch) | Data::SharedPayloads(batch, _)) => batch.commands.iter().map(Command::version).max(),
         EntryPayload::Normal(Data::Opaque(_)) | EntryPayload::Blank | EntryPayload::Membership(_) => None,
@@ -56,14 +56,14 @@ pub fn encode_entry(key: &[u8], entry: &Entry) -> Vec<u8> {
 }
 
 /// Fills in the header of a record that already contains its value.
-pub fn seal(version: u8, key: &[u8], record: &mut [u8]) {
+pub(crate) fn seal(version: u8, key: &[u8], record: &mut [u8]) {
     let checksum = checksum(version, key, &record[HEAD_BYTES..]);
     record[0] = version;
     record[1..HEAD_BYTES].copy_from_slice(&checksum.to_le_bytes());
 }
 
 /// Verifies a record and returns the bytes of its value.
-pub fn check<'r>(key: &[u8], record: &'r [u8]) -> Result<&'r [u8], RecordError> {
+pub(crate) fn check<'r>(key: &[u8], record: &'r [u8]) -> Result<&'r [u8], RecordError> {
     let (head, body) = record.split_at_checked(HEAD_BYTES).ok_or(RecordError::Short)?;
     if !(VERSION..=NEWEST).contains(&head[0]) {
         return Err(RecordError::Version(head[0]));
@@ -75,7 +75,7 @@ pub fn check<'r>(key: &[u8], record: &'r [u8]) -> Result<&'r [u8], RecordError> 
 }
 
 /// Verifies and decodes a record.
-pub fn decode<T: DeserializeOwned>(key: &[u8], record: &[u8]) -> Result<T, RecordError> {
+pub(crate) fn decode<T: DeserializeOwned>(key: &[u8], record: &[u8]) -> Result<T, RecordError> {
     postcard::from_bytes(check(key, record)?).map_err(|_| RecordError::Encoding)
 }
 

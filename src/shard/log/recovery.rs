@@ -44,7 +44,7 @@ impl MarkKind {
 }
 
 /// The storage key of an entry. A group's keys sort by index.
-pub fn entry_key(shard: ShardId, index: u64) -> [u8; 10] {
+pub(crate) fn entry_key(shard: ShardId, index: u64) -> [u8; 10] {
     let mut key = [0; 10];
     key[..2].copy_from_slice(&shard.0.to_be_bytes());
     key[2..].copy_from_slice(&index.to_be_bytes());
@@ -52,12 +52,12 @@ pub fn entry_key(shard: ShardId, index: u64) -> [u8; 10] {
 }
 
 /// Extracts the index from an entry's key.
-pub fn index_of(key: &[u8]) -> Option<u64> {
+pub(crate) fn index_of(key: &[u8]) -> Option<u64> {
     Some(u64::from_be_bytes(key.get(2..10)?.try_into().ok()?))
 }
 
 /// Encodes a mark. Returns `None` if the mark is to be removed.
-pub fn encode_mark(key: &[u8], mark: &Mark) -> Option<Vec<u8>> {
+pub(crate) fn encode_mark(key: &[u8], mark: &Mark) -> Option<Vec<u8>> {
     match mark {
         Mark::Vote(vote) => Some(record::encode(key, vote)),
         Mark::Committed(id) | Mark::Purged(id) => id.as_ref().map(|id| record::encode(key, id)),
@@ -66,7 +66,7 @@ pub fn encode_mark(key: &[u8], mark: &Mark) -> Option<Vec<u8>> {
 
 /// Whether `vote` has an older term than `entry`. That indicates damage, because a term's vote is synced before any of
 /// its entries are appended.
-pub fn is_behind(vote: Option<Vote>, entry: Option<LogId>) -> bool {
+pub(crate) fn is_behind(vote: Option<Vote>, entry: Option<LogId>) -> bool {
     entry.is_some_and(|entry| *entry.leader_id > vote.map_or(0, |vote| vote.leader_id.term))
 }
 
@@ -83,7 +83,7 @@ pub trait Records {
 }
 
 /// Reads the records of one database.
-pub struct Recovery<'p> {
+pub(crate) struct Recovery<'p> {
     /// Path of the database, for error messages.
     pub path: &'p Path,
 }

@@ -39,7 +39,7 @@ impl Sizes {
     }
 
     /// Removes the entries up to and including `index`.
-    pub fn purge(&mut self, index: u64) {
+    pub(crate) fn purge(&mut self, index: u64) {
         while let Some(&(last, bytes)) = self.samples.front() {
             if last > index {
                 break;
@@ -50,19 +50,19 @@ impl Sizes {
     }
 
     /// Size of the retained entries.
-    pub fn kept_bytes(&self) -> u64 {
+    pub(crate) fn kept_bytes(&self) -> u64 {
         self.total_bytes - self.purged_bytes
     }
 
     /// Size of the retained entries after `index`.
-    pub fn bytes_after(&self, index: Option<u64>) -> u64 {
+    pub(crate) fn bytes_after(&self, index: Option<u64>) -> u64 {
         let count = self.samples.partition_point(|sample| Some(sample.0) <= index);
         let before = count.checked_sub(1).map_or(self.purged_bytes, |last| self.samples[last].1);
         self.total_bytes - before
     }
 
     /// Returns the last index that can be purged while keeping about `bytes` of the newest entries.
-    pub fn last_beyond(&self, bytes: u64) -> Option<u64> {
+    pub(crate) fn last_beyond(&self, bytes: u64) -> Option<u64> {
         let count = self.samples.partition_point(|sample| self.total_bytes - sample.1 >= bytes);
         count.checked_sub(1).map(|last| self.samples[last].0)
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 static DELAY: OnceLock<Duration> = OnceLock::new();
 
 /// Adds `delay` to every later sync in this process. Only the first call has an effect.
-pub fn slow_down(delay: Duration) {
+pub(crate) fn slow_down(delay: Duration) {
     DELAY.get_or_init(|| delay);
 }
 

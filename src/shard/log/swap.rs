@@ -7,7 +7,7 @@ use crate::shard::error::ShardError;
 use crate::shard::files;
 
 /// The folders involved in replacing a log.
-pub struct Swap {
+pub(crate) struct Swap {
     log: PathBuf,
     new: PathBuf,
     old: PathBuf,

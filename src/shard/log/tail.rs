@@ -65,12 +65,12 @@ pub struct GapError {
 
 impl Tail {
     /// Creates a tail from the stored marks, without entries.
-    pub fn from_marks(vote: Option<Vote>, committed: Option<LogId>, purged: Option<LogId>) -> Tail {
+    pub(crate) fn from_marks(vote: Option<Vote>, committed: Option<LogId>, purged: Option<LogId>) -> Tail {
         Tail { vote, committed, purged, last: purged, ..Tail::default() }
     }
 
     /// Adds an entry that was loaded from disk and is therefore synced.
-    pub fn add_loaded(&mut self, entry: Entry, bytes: u64, keep_bytes: u64) -> Result<(), GapError> {
+    pub(crate) fn add_loaded(&mut self, entry: Entry, bytes: u64, keep_bytes: u64) -> Result<(), GapError> {
         let index = entry.log_id.index;
         self.append(entry, bytes)?;
         self.synced(index, keep_bytes);
@@ -122,7 +122,7 @@ impl Tail {
     }
 
     /// Removes the entries up to and including `upto` and returns their indexes.
-    pub fn purge(&mut self, upto: LogId) -> Range<u64> {
+    pub(crate) fn purge(&mut self, upto: LogId) -> Range<u64> {
         let removed = self.first_kept()..self.next_index().min(upto.index + 1);
         while self.first_held().is_some_and(|first| first <= upto.index) {
             self.drop_first();
@@ -157,7 +157,7 @@ impl Tail {
     }
 
     /// The index after the last entry.
-    pub fn next_index(&self) -> u64 {
+    pub(crate) fn next_index(&self) -> u64 {
         self.last.map_or(0, |last| last.index + 1)
     }
 
@@ -171,15 +171,15 @@ impl Tail {
         self.last
     }
 
-    pub fn purged(&self) -> Option<LogId> {
+    pub(crate) fn purged(&self) -> Option<LogId> {
         self.purged
     }
 
-    pub fn vote(&self) -> Option<Vote> {
+    pub(crate) fn vote(&self) -> Option<Vote> {
         self.vote
     }
 
-    pub fn set_vote(&mut self, vote: Vote) {
+    pub(crate) fn set_vote(&mut self, vote: Vote) {
         self.vote = Some(vote);
     }
 
@@ -187,14 +187,14 @@ impl Tail {
         self.committed
     }
 
-    pub fn set_committed(&mut self, committed: Option<LogId>) {
+    pub(crate) fn set_committed(&mut self, committed: Option<LogId>) {
         self.committed = committed;
         self.is_committed_unwritten = true;
     }
 
     /// Returns the committed mark if it needs writing and the log on disk includes its entry. After a crash, the mark
     /// must not refer to a lost entry.
-    pub fn take_committed(&mut self, written_index: u64) -> Option<LogId> {
+    pub(crate) fn take_committed(&mut self, written_index: u64) -> Option<LogId> {
         let committed =
             self.committed.filter(|committed| self.is_committed_unwritten && committed.index < self.synced_next.max(written_index + 1))?;
         self.is_committed_unwritten = false;

@@ -31,7 +31,7 @@ pub(crate) struct BacklogSize {
 
 /// The state of the appends to one replica.
 #[derive(Default)]
-pub struct Backlog {
+pub(crate) struct Backlog {
     chunk: ChunkSize,
     /// The last entry of the previous append, if the replica accepted it.
     accepted: Option<LogId>,

@@ -6,14 +6,14 @@
 use std::time::Duration;
 
 /// The time that a chunk should take, until its response.
-pub const CHUNK_DURATION: Duration = Duration::from_secs(1);
+pub(crate) const CHUNK_DURATION: Duration = Duration::from_secs(1);
 const BYTES_MIN: u64 = 64 * 1024;
 /// Every release accepts messages of 16 MiB.
 const BYTES_MAX: u64 = 4 * 1024 * 1024;
 const GROWTH_MAX: f64 = 4.0;
 
 #[derive(Clone, Copy, Debug)]
-pub struct ChunkSize {
+pub(crate) struct ChunkSize {
     pub bytes: u64,
 }
 

@@ -37,33 +37,33 @@ impl Sending {
     }
 
     /// Whether any snapshot is in transit.
-    pub fn is_any(&self) -> bool {
+    pub(crate) fn is_any(&self) -> bool {
         self.0.snapshots.load(Ordering::Acquire) > 0
     }
 
     /// Stops keeping the log for this replica. Returns `false` if it was already flagged.
-    pub fn give_up_on(&self, node: NodeId) -> bool {
+    pub(crate) fn give_up_on(&self, node: NodeId) -> bool {
         self.too_far_behind().insert(node)
     }
 
     /// Whether to fail the next append to this replica. Clears the flag. openraft keeps entries while it is sending
     /// them, and falls back to a snapshot only after a send fails.
-    pub fn is_given_up(&self, node: NodeId) -> bool {
+    pub(crate) fn is_given_up(&self, node: NodeId) -> bool {
         self.too_far_behind().remove(&node)
     }
 
     /// Requests a verification of the snapshot file.
-    pub fn suspect_damage(&self) {
+    pub(crate) fn suspect_damage(&self) {
         self.0.is_suspect.store(true, Ordering::Release);
     }
 
     /// Whether a verification was requested. Clears the request.
-    pub fn take_suspicion(&self) -> bool {
+    pub(crate) fn take_suspicion(&self) -> bool {
         self.0.is_suspect.swap(false, Ordering::AcqRel)
     }
 
     /// Rate-limits the log message for failed transfers.
-    pub fn should_log_failure(&self) -> bool {
+    pub(crate) fn should_log_failure(&self) -> bool {
         self.0.refused.is_due()
     }
 

@@ -29,7 +29,7 @@ pub type GroupMetrics = Arc<OnceLock<WatchReceiverOf<TypeConfig, Metrics>>>;
 
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 #[error("replica no longer has an entry that it acknowledged")]
-pub struct LostEntries;
+pub(crate) struct LostEntries;
 
 impl From<LostEntries> for RPCError<TypeConfig> {
     fn from(error: LostEntries) -> Self {
@@ -38,7 +38,7 @@ impl From<LostEntries> for RPCError<TypeConfig> {
 }
 
 /// Checks the responses of one client, which has one request in flight at a time.
-pub enum LossDetector {
+pub(crate) enum LossDetector {
     Appends {
         acknowledged: Option<LogId>,
     },

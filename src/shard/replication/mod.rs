@@ -12,7 +12,7 @@
 pub(super) mod network;
 pub(super) mod wire;
 pub(super) mod postpone;
-pub mod members;
+pub(crate) mod members;
 pub(super) mod unsynced;
 pub(super) mod lost_entries;
 pub(super) mod rejoin_guard;

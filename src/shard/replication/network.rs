@@ -107,12 +107,12 @@ impl Network {
     ///
     /// openraft's election timer runs during the sync. On a slow disk it has expired by now, and each election would
     /// be replaced by the next before its votes are counted.
-    pub fn awaits_election_result(&self) -> bool {
+    pub(crate) fn awaits_election_result(&self) -> bool {
         self.log.has_synced_vote_within(self.heartbeat)
     }
 
     /// The time to wait for a step that needs another node's disk.
-    pub fn sync_timeout(&self) -> Duration {
+    pub(crate) fn sync_timeout(&self) -> Duration {
         self.heartbeat * SYNC_TIMEOUT_FACTOR
     }
 

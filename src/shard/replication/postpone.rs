@@ -21,7 +21,7 @@ const POSTPONE_DELAY: Duration = Duration::from_millis(50);
 type Append = AppendEntriesRequest<TypeConfig>;
 
 /// Wraps the append stream to one follower. Poll the next append only after the response to the previous one.
-pub fn postponed(appends: impl Stream<Item = Append> + Send + Unpin + 'static) -> BoxStream<'static, Append> {
+pub(crate) fn postponed(appends: impl Stream<Item = Append> + Send + Unpin + 'static) -> BoxStream<'static, Append> {
     let postponed = Postponed { appends: appends.fuse(), last_sent: None };
     stream::unfold(postponed, |mut postponed| async move { Some((postponed.next().await?, postponed)) }).boxed()
 }

@@ -33,7 +33,7 @@ pub struct LeftAt {
 
 impl LeftAt {
     /// Whether a log that ends at `last` contains everything that this node may have helped to commit.
-    pub fn is_reached_by(self, last: Option<LogId>) -> bool {
+    pub(crate) fn is_reached_by(self, last: Option<LogId>) -> bool {
         last >= self.held && last.is_some_and(|last| last.index >= self.index)
     }
 }
@@ -75,7 +75,7 @@ impl RejoinGuard {
     }
 
     /// The position at which this node left the group, or `None` if the guard is inactive.
-    pub fn left_at(&self) -> Option<LeftAt> {
+    pub(crate) fn left_at(&self) -> Option<LeftAt> {
         *self.left_at.read().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -84,7 +84,7 @@ impl RejoinGuard {
     }
 
     /// Activates the guard. Call before wiping the log. Blocks for a sync.
-    pub fn activate(&self, left_at: LeftAt) -> io::Result<()> {
+    pub(crate) fn activate(&self, left_at: LeftAt) -> io::Result<()> {
         if let Some(path) = &self.path {
             let stored = serde_json::to_vec(&GuardFile::of(left_at)).expect("the guard serializes to JSON");
             if let Some(folder) = path.parent() {

@@ -28,7 +28,7 @@ const STEPS_MAX: usize = 2;
 
 /// Tracks incoming snapshots. Clones share the state.
 #[derive(Clone)]
-pub struct SnapshotReceiver {
+pub(crate) struct SnapshotReceiver {
     permits: Arc<Semaphore>,
     /// The most recently announced transfer of each group.
     incoming: Arc<Mutex<BTreeMap<ShardId, Incoming>>>,
@@ -42,7 +42,7 @@ struct ExpectedCopy {
 }
 
 /// A verified snapshot for a repair. openraft does not install it.
-pub struct ReceivedCopy {
+pub(crate) struct ReceivedCopy {
     pub meta: SnapshotMeta,
     pub data: SnapshotData,
 }

@@ -40,7 +40,7 @@ const BUSY_PAUSE_MAX: Duration = Duration::from_secs(1);
 const DAMAGE_PAUSE: Duration = Duration::from_secs(3);
 
 /// One snapshot transfer to one node.
-pub struct SnapshotSender {
+pub(crate) struct SnapshotSender {
     network: Network,
     target: NodeId,
     /// Random, to distinguish this attempt's messages from those of earlier attempts.

@@ -17,7 +17,7 @@ pub struct UnsyncedAppends(Mutex<BTreeMap<NodeId, Instant>>);
 
 impl UnsyncedAppends {
     /// Records an append. A retry keeps the time of the first attempt.
-    pub fn record_request(&self, node: NodeId) {
+    pub(crate) fn record_request(&self, node: NodeId) {
         self.sent_at().entry(node).or_insert_with(clock::monotonic);
     }
 
@@ -26,7 +26,7 @@ impl UnsyncedAppends {
     }
 
     /// Raises each follower's response age to that of its unsynced append, and drops the records of other nodes.
-    pub fn apply_to(&self, members: &mut Members) {
+    pub(crate) fn apply_to(&self, members: &mut Members) {
         let mut sent_at = self.sent_at();
         sent_at.retain(|node, _| members.follower(*node).is_some());
         // A follower without lag has received the entries in a snapshot instead.

@@ -82,7 +82,7 @@ impl GroupRejection {
 
 /// A vote or pre-vote request.
 #[derive(Serialize, serde::Deserialize)]
-pub struct WireVoteRequest {
+pub(crate) struct WireVoteRequest {
     vote: Vote,
     last_log_id: Option<LogId>,
     /// The candidate succeeds the leader of the previous term, so voters ignore that leader's lease.
@@ -104,7 +104,7 @@ impl WireVoteRequest {
 
 /// The response to an append.
 #[derive(Serialize, serde::Deserialize)]
-pub enum WireAppendResponse {
+pub(crate) enum WireAppendResponse {
     /// The log is synced through the last entry of the request.
     Success,
     /// The log is synced through this entry only.
@@ -207,7 +207,7 @@ fn head(group: ShardId, kind: Kind, capacity_bytes: usize) -> BytesMut {
 }
 
 /// Encodes a request.
-pub fn encode_request(group: ShardId, kind: Kind, message: &impl Serialize) -> Bytes {
+pub(crate) fn encode_request(group: ShardId, kind: Kind, message: &impl Serialize) -> Bytes {
     let mut body: Vec<u8> = head(group, kind, USUAL_BYTES).into();
     postcard::to_extend(message, &mut body).expect("Raft messages serialize with postcard");
     Bytes::from(body)
@@ -229,19 +229,19 @@ pub fn message<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, GroupRejection> {
 }
 
 /// Encodes a successful response.
-pub fn encode_response(value: &impl Serialize) -> Bytes {
+pub(crate) fn encode_response(value: &impl Serialize) -> Bytes {
     let mut body = vec![VERSION, 0];
     postcard::to_extend(value, &mut body).expect("Raft messages serialize with postcard");
     Bytes::from(body)
 }
 
 /// Encodes a rejection.
-pub fn encode_rejection(rejection: GroupRejection) -> Bytes {
+pub(crate) fn encode_rejection(rejection: GroupRejection) -> Bytes {
     Bytes::copy_from_slice(&[VERSION, rejection as u8])
 }
 
 /// Decodes a response.
-pub fn parse_response<T: DeserializeOwned>(body: &[u8]) -> Result<T, GroupRejection> {
+pub(crate) fn parse_response<T: DeserializeOwned>(body: &[u8]) -> Result<T, GroupRejection> {
     match body {
         [VERSION, 0, value @ ..] => message(value),
         [VERSION, code, ..] => {

@@ -84,7 +84,7 @@ impl Damage {
     }
 }
 
-pub fn to_io(error: lsm_tree::Error) -> io::Error {
+pub(crate) fn to_io(error: lsm_tree::Error) -> io::Error {
     match error {
         lsm_tree::Error::Io(error) => error,
         error => io::Error::new(io::ErrorKind::InvalidData, error),
@@ -92,12 +92,12 @@ pub fn to_io(error: lsm_tree::Error) -> io::Error {
 }
 
 /// Returns the IDs of the tree's table files.
-pub fn table_ids(tree: &AnyTree) -> Vec<u64> {
+pub(crate) fn table_ids(tree: &AnyTree) -> Vec<u64> {
     tree.current_version().iter_tables().map(lsm_tree::Table::id).collect()
 }
 
 /// Verifies a table file and returns its size, which is 0 if a compaction has removed it. Blocks.
-pub fn verify_table(tree: &AnyTree, id: u64) -> io::Result<u64> {
+pub(crate) fn verify_table(tree: &AnyTree, id: u64) -> io::Result<u64> {
     // The version keeps its files on disk.
     let version = tree.current_version();
     let Some(table) = version.iter_tables().find(|table| table.id() == id) else { return Ok(0) };
@@ -106,7 +106,7 @@ pub fn verify_table(tree: &AnyTree, id: u64) -> io::Result<u64> {
 
 /// Verifies the manifest of the tree in `folder`, if there is one. Opening a tree deletes the tables that its manifest
 /// does not list. Blocks.
-pub fn verify_manifest(folder: &Path) -> io::Result<()> {
+pub(crate) fn verify_manifest(folder: &Path) -> io::Result<()> {
     let pointer = folder.join("current");
     let content = match std::fs::read(&pointer) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),

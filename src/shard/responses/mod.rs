@@ -19,4 +19,4 @@ mod transfer;
 #[cfg(test)]
 mod tests;
 
-pub use store::ResponseStore;
+pub(crate) use store::ResponseStore;

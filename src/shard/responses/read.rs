@@ -48,7 +48,7 @@ impl ResponseStore {
 
     /// Calls `freeze`, and returns its result with a hash of all responses at that moment. Returns `None` if `freeze`
     /// does, or if the store does not match the ledger because changes are in flight or being replayed.
-    pub fn digest_with<T>(&self, freeze: impl FnOnce() -> Option<T>) -> Option<(T, u64)> {
+    pub(crate) fn digest_with<T>(&self, freeze: impl FnOnce() -> Option<T>) -> Option<(T, u64)> {
         let totals = self.totals();
         let is_in_step = || self.ledger.read(Ledger::response_sequence) == totals.sequence;
         let frozen = is_in_step().then(freeze)?.filter(|_| is_in_step())?;
@@ -64,7 +64,7 @@ impl ResponseStore {
     }
 
     /// Returns the size of all responses.
-    pub fn stored_bytes(&self) -> u64 {
+    pub(crate) fn stored_bytes(&self) -> u64 {
         self.totals().campaigns.values().map(|campaign| campaign.bytes).sum()
     }
 

@@ -120,7 +120,7 @@ impl ResponseStore {
     }
 
     /// Applies all changes that the ledger has emitted so far.
-    pub fn catch_up(&self) -> io::Result<()> {
+    pub(crate) fn catch_up(&self) -> io::Result<()> {
         let mut totals = self.totals();
         self.check()?;
         for (sequence, change) in self.ledger.take_response_changes() {
@@ -149,12 +149,12 @@ impl ResponseStore {
     }
 
     /// Marks the store as damaged.
-    pub fn record_damage(&self, reason: String) {
+    pub(crate) fn record_damage(&self, reason: String) {
         self.damage.record(|| reason);
     }
 
     /// Fails if the store is damaged.
-    pub fn check_intact(&self) -> io::Result<()> {
+    pub(crate) fn check_intact(&self) -> io::Result<()> {
         self.damage().map_or(Ok(()), |reason| Err(damaged(reason)))
     }
 
@@ -289,7 +289,7 @@ impl ResponseStore {
     }
 
     /// Returns whether a write was ever attempted. If not, [`ResponseStore::tidy`] has nothing to do.
-    pub fn is_used(&self) -> bool {
+    pub(crate) fn is_used(&self) -> bool {
         self.table.get().is_some() || self.failure.get().is_some()
     }
 
@@ -315,7 +315,7 @@ impl ResponseStore {
     }
 
     /// Rewrites the files if they may still contain removed records.
-    pub fn rewrite(&self) -> io::Result<()> {
+    pub(crate) fn rewrite(&self) -> io::Result<()> {
         self.check_intact()?;
         let Totals { removed, rewritten, .. } = *self.totals();
         if removed > rewritten {
@@ -333,7 +333,7 @@ impl ResponseStore {
     }
 
     /// Deletes the store's folder.
-    pub fn remove_files(&self) -> io::Result<()> {
+    pub(crate) fn remove_files(&self) -> io::Result<()> {
         self.folder.as_deref().map_or(Ok(()), files::remove_folder)
     }
 

@@ -91,7 +91,7 @@ impl Table {
 
     /// Iterates over the pairs as they are now. Call [`Table::seal`] before the next write, with at least one write
     /// unsealed: the iterator sees later writes until then.
-    pub fn freeze(&self) -> Box<dyn Iterator<Item = io::Result<Pair>> + Send> {
+    pub(crate) fn freeze(&self) -> Box<dyn Iterator<Item = io::Result<Pair>> + Send> {
         match self {
             Table::Memory(map) => Box::new(map.read().expect("lock poisoned").clone().into_iter().map(Ok)),
             Table::Disk { tree, damage, .. } => {
@@ -102,12 +102,12 @@ impl Table {
     }
 
     /// Returns the size of the writes that are not sealed yet.
-    pub fn unsealed_bytes(&self) -> u64 {
+    pub(crate) fn unsealed_bytes(&self) -> u64 {
         self.tree().map_or(0, |tree| tree.active_memtable().size())
     }
 
     /// Marks the writes so far for the next [`Table::flush`], which stores all of them or none.
-    pub fn seal(&self) {
+    pub(crate) fn seal(&self) {
         self.tree().and_then(|tree| tree.rotate_memtable());
     }
 
@@ -117,13 +117,13 @@ impl Table {
     }
 
     /// Merges some files if enough have accumulated.
-    pub fn compact(&self) -> io::Result<()> {
+    pub(crate) fn compact(&self) -> io::Result<()> {
         let strategy = || Arc::new(Leveled::default().with_l0_threshold(FLUSHES_PER_COMPACTION).with_table_target_size(FILE_BYTES));
         self.merge_files(|tree| tree.compact(strategy(), LATEST))
     }
 
     /// Rewrites all files, leaving no trace of flushed removals or of overwritten values.
-    pub fn rewrite(&self) -> io::Result<()> {
+    pub(crate) fn rewrite(&self) -> io::Result<()> {
         self.merge_files(|tree| tree.major_compact(FILE_BYTES, LATEST))
     }
 

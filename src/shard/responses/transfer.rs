@@ -30,7 +30,7 @@ impl ResponseStore {
 
     /// Like [`ResponseStore::section`], but later changes are not included. The section keeps the current files on disk
     /// until it is dropped. Blocks.
-    pub fn frozen_section(&self) -> io::Result<Option<Box<dyn Read + Send>>> {
+    pub(crate) fn frozen_section(&self) -> io::Result<Option<Box<dyn Read + Send>>> {
         if self.ledger.read(Ledger::response_sequence) == 0 {
             return Ok(None);
         }

@@ -65,7 +65,7 @@ impl Shards {
     ///
     /// Each group goes to the voter with the lowest `load`, counting the groups already assigned by this call.
     /// Single-voter groups are skipped. Returns the number of other groups that this node still leads.
-    pub async fn hand_over_all(&self, timeout: Duration, load: impl Fn(NodeId) -> usize) -> usize {
+    pub(crate) async fn hand_over_all(&self, timeout: Duration, load: impl Fn(NodeId) -> usize) -> usize {
         let all = self.led_groups();
         let assigned = Mutex::new(BTreeMap::new());
         let (assigned, load) = (&assigned, &load);
@@ -87,7 +87,7 @@ impl Shards {
 
     /// Tries once to transfer each group that this node leads to a caught-up voter for which `may_lead` is true. Call it
     /// periodically while this node is unfit to lead.
-    pub async fn step_down(&self, may_lead: impl Fn(NodeId) -> bool) {
+    pub(crate) async fn step_down(&self, may_lead: impl Fn(NodeId) -> bool) {
         let assigned = Mutex::new(BTreeMap::new());
         let (assigned, may_lead) = (&assigned, &may_lead);
         let attempt = |led: LedGroup| async move {

@@ -139,12 +139,12 @@ impl Shards {
 
     /// How long the log has been waiting for the disk. Zero while nothing is being written.
     #[must_use]
-    pub fn disk_wait(&self) -> Duration {
+    pub(crate) fn disk_wait(&self) -> Duration {
         self.common.disk.as_ref().map_or(Duration::ZERO, |disk| disk.committer.busy_for())
     }
 
     /// Reads this node's replica of a shard's ledger. Returns `None` instead of waiting for the ledger's lock.
-    pub fn try_read_ledger<T>(&self, shard: ShardId, read: impl FnOnce(&Ledger) -> T) -> Option<T> {
+    pub(crate) fn try_read_ledger<T>(&self, shard: ShardId, read: impl FnOnce(&Ledger) -> T) -> Option<T> {
         self.groups.peek(shard)?.ledger.try_read(read)
     }
 
@@ -181,7 +181,7 @@ impl Shards {
 
     /// Whether this node has data, and none of its ledgers has reached the oldest rules under which a shard serves.
     #[must_use]
-    pub fn is_unswitched(&self) -> bool {
+    pub(crate) fn is_unswitched(&self) -> bool {
         // Every command sets the ledger time.
         let has_data = self.groups.iter().any(|group| group.ledger.read(|ledger| ledger.now().0 > 0));
         has_data && self.version() < Version::OLDEST_SERVED
@@ -196,7 +196,7 @@ impl Shards {
     /// Whether this cluster was created by a restore, which shows in its outcome numbers. Returns `None` if shard 0
     /// cannot be read without waiting.
     #[must_use]
-    pub fn is_restored(&self) -> Option<bool> {
+    pub(crate) fn is_restored(&self) -> Option<bool> {
         self.groups.peek(ShardId(0))?.ledger.try_read(|ledger| ledger.outcomes().last() >= OUTCOMES_MOVED_BY.start)
     }
 

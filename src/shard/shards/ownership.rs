@@ -24,20 +24,20 @@ impl Shards {
 
     /// Changes whenever this node gains or loses ownership of a shard.
     #[must_use]
-    pub fn ownership_changed(&self) -> watch::Receiver<u64> {
+    pub(crate) fn ownership_changed(&self) -> watch::Receiver<u64> {
         self.ownership_changed.clone()
     }
 
     /// The last leader known to this node's replica, and its term. May be stale.
-    #[must_use]
-    pub fn leader_hint(&self, shard: ShardId) -> Option<(NodeId, u64)> {
+    #[cfg(test)]
+    pub(crate) fn leader_hint(&self, shard: ShardId) -> Option<(NodeId, u64)> {
         let group = self.groups.peek(shard)?;
         group.core.with_metrics(|metrics| metrics.current_leader.map(|leader| (NodeId(leader), metrics.current_term)))
     }
 
     /// The highest term known to this node's replica, or 0 if there is none.
-    #[must_use]
-    pub fn newest_term(&self, shard: ShardId) -> u64 {
+    #[cfg(test)]
+    pub(crate) fn newest_term(&self, shard: ShardId) -> u64 {
         self.groups.peek(shard).map_or(0, |group| group.core.with_metrics(|metrics| metrics.current_term))
     }
 
@@ -45,7 +45,7 @@ impl Shards {
     ///
     /// # Errors
     /// Returns [`ShardError::Raft`] if a group has failed.
-    pub async fn is_alone(&self) -> Result<bool, ShardError> {
+    pub(crate) async fn is_alone(&self) -> Result<bool, ShardError> {
         for group in self.groups.iter() {
             // A group that waits for its repair is stopped, which happens only on a node with peers.
             if group.responses.damage().is_some() && !self.groups.meta.core.other_nodes().await?.is_empty()
@@ -94,7 +94,7 @@ impl Shards {
     ///
     /// # Errors
     /// [`ChangeError`].
-    pub async fn remove_learner(&self, shard: ShardId, node: NodeId) -> Result<(), ChangeError> {
+    pub(crate) async fn remove_learner(&self, shard: ShardId, node: NodeId) -> Result<(), ChangeError> {
         self.groups.shard(shard).ok_or(ChangeError::NoGroup)?.core.remove_learner(node).await
     }
 

@@ -30,7 +30,7 @@ use crate::util::throttle::LogThrottle;
 const MESSAGES_PER_GROUP: usize = 32;
 
 /// The service [`crate::interfaces::peers::Service::Raft`].
-pub struct RaftService(Arc<ServiceParts>);
+pub(crate) struct RaftService(Arc<ServiceParts>);
 
 struct ServiceParts {
     groups: Arc<Groups>,

@@ -32,7 +32,7 @@ impl Shards {
     ///
     /// # Errors
     /// [`ReplicaBusy`].
-    pub async fn state_hashes(&self) -> Result<Vec<ReplicaState>, ReplicaBusy> {
+    pub(crate) async fn state_hashes(&self) -> Result<Vec<ReplicaState>, ReplicaBusy> {
         let mut states = Vec::new();
         for shard in (0..self.count()).map(ShardId) {
             let Some(group) = self.member_of(shard) else { continue };

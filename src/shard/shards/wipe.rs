@@ -35,7 +35,7 @@ impl Shards {
     /// A value that changes whenever a leader contacts this node's replica, or `None` if the replica holds nothing but
     /// a vote.
     #[must_use]
-    pub fn last_change(&self, shard: ShardId) -> Option<u64> {
+    pub(crate) fn last_change(&self, shard: ShardId) -> Option<u64> {
         self.groups.peek(shard).filter(|group| has_data(group)).map(|group| last_change(&group))
     }
 

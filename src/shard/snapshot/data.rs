@@ -7,7 +7,7 @@ use std::path::Path;
 use bytes::{Buf, Bytes};
 
 /// Maximum size of a transfer. A sender announces this length if the real one is not known in advance.
-pub const LENGTH_MAX_BYTES: u64 = 1 << 41;
+pub(crate) const LENGTH_MAX_BYTES: u64 = 1 << 41;
 
 /// A snapshot's bytes, to be read once from the start.
 pub enum SnapshotData {
@@ -28,7 +28,7 @@ impl SnapshotData {
     }
 
     /// Passes the bytes to `read`, then returns them rewound to the start.
-    pub fn read_ahead<T>(self, read: impl FnOnce(&mut dyn Read) -> T) -> io::Result<(SnapshotData, T)> {
+    pub(crate) fn read_ahead<T>(self, read: impl FnOnce(&mut dyn Read) -> T) -> io::Result<(SnapshotData, T)> {
         match self {
             SnapshotData::Memory(bytes) => {
                 let result = read(&mut bytes.clone().reader());
@@ -43,7 +43,7 @@ impl SnapshotData {
         }
     }
 
-    pub fn into_reader(self) -> Box<dyn Read + Send> {
+    pub(crate) fn into_reader(self) -> Box<dyn Read + Send> {
         match self {
             SnapshotData::Memory(bytes) => Box::new(bytes.reader()),
             SnapshotData::File(file) => Box::new(BufReader::with_capacity(256 * 1024, file)),
@@ -53,7 +53,7 @@ impl SnapshotData {
 }
 
 /// A buffer for an incoming snapshot.
-pub enum Spool {
+pub(crate) enum Spool {
     Memory(Vec<u8>),
     /// Already unlinked, so that a crash leaves nothing behind.
     File(File),

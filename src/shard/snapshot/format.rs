@@ -61,10 +61,10 @@ impl From<SnapshotError> for ReadError {
 }
 
 /// The response section of a shard that has one.
-pub type Section = Option<Box<dyn Read + Send>>;
+pub(crate) type Section = Option<Box<dyn Read + Send>>;
 
 /// Writes a shard as it appears in a backup, and returns its size. Blocks.
-pub fn write_shard(out: &mut impl Write, header: &Header, view: Box<dyn Frozen>, section: Section) -> io::Result<u64> {
+pub(crate) fn write_shard(out: &mut impl Write, header: &Header, view: Box<dyn Frozen>, section: Section) -> io::Result<u64> {
     let bytes = write(out, header, view.chunks())?;
     drop(view);
     Ok(bytes + section.map_or(Ok(0), |mut section| io::copy(&mut section, out))?)
@@ -104,7 +104,7 @@ fn write_chunk(out: &mut (impl Write + ?Sized), all: &mut Xxh3, chunk: &[u8]) ->
 }
 
 /// Produces a response section from chunks, as it is read.
-pub struct SectionStream<F> {
+pub(crate) struct SectionStream<F> {
     /// Returns an empty chunk at the end.
     next_chunk: F,
     /// `None` once the trailer is in the buffer.
@@ -137,14 +137,14 @@ impl<F: FnMut() -> io::Result<Vec<u8>>> Read for SectionStream<F> {
 }
 
 /// Reads and verifies a snapshot of `shard` that nothing follows.
-pub fn read(input: &mut impl Read, shard: ShardId, rebuild: Box<dyn Rebuild>) -> Result<(SnapshotMeta, DetachedState), ReadError> {
+pub(crate) fn read(input: &mut impl Read, shard: ShardId, rebuild: Box<dyn Rebuild>) -> Result<(SnapshotMeta, DetachedState), ReadError> {
     let snapshot = read_before_section(input, shard, rebuild)?;
     expect_end(input)?;
     Ok(snapshot)
 }
 
 /// Reads and verifies a snapshot of `shard`, and leaves any response section unread.
-pub fn read_before_section(
+pub(crate) fn read_before_section(
     input: &mut impl Read,
     shard: ShardId,
     mut rebuild: Box<dyn Rebuild>,
@@ -155,7 +155,7 @@ pub fn read_before_section(
 
 /// Verifies all checksums, including those of a response section, and returns the snapshot's metadata. Decodes nothing
 /// else.
-pub fn verify(input: &mut impl Read, shard: ShardId) -> Result<SnapshotMeta, ReadError> {
+pub(crate) fn verify(input: &mut impl Read, shard: ShardId) -> Result<SnapshotMeta, ReadError> {
     let meta = read_snapshot(input, shard, |_| Ok(()))?;
     read_section(input, |_| Ok(()))?;
     Ok(meta)
@@ -196,7 +196,7 @@ fn read_section(input: &mut impl Read, take: impl FnMut(&[u8]) -> Result<(), Rea
 }
 
 /// Like `read_section`, but fails if `ledger` has stored responses and there is no section.
-pub fn read_responses_of(
+pub(crate) fn read_responses_of(
     ledger: &Ledger,
     input: &mut impl Read,
     take: impl FnMut(&[u8]) -> Result<(), ReadError>,
@@ -206,7 +206,7 @@ pub fn read_responses_of(
 }
 
 /// Fails if the input has more data.
-pub fn expect_end(input: &mut impl Read) -> Result<(), ReadError> {
+pub(crate) fn expect_end(input: &mut impl Read) -> Result<(), ReadError> {
     if input.read(&mut [0])? == 0 { Ok(()) } else { Err(ReadError::TooLong) }
 }
 

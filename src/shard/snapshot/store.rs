@@ -24,7 +24,7 @@ use crate::shard::types::{SnapshotMeta, group_name};
 use crate::telemetry::names;
 
 /// The folder of a shard's response store, next to its snapshot.
-pub const RESPONSES_FOLDER: &str = "responses";
+pub(crate) const RESPONSES_FOLDER: &str = "responses";
 
 pub struct SnapshotStore {
     shard: ShardId,
@@ -96,7 +96,7 @@ impl SnapshotStore {
     }
 
     /// Opens a shard's response store, which must match the snapshot that `ledger` was loaded from.
-    pub fn with_responses(self, ledger: Arc<LedgerCell>, erasures: Arc<Erasures>) -> Result<SnapshotStore, ShardError> {
+    pub(crate) fn with_responses(self, ledger: Arc<LedgerCell>, erasures: Arc<Erasures>) -> Result<SnapshotStore, ShardError> {
         let folder = self.path.as_ref().map(|path| path.with_file_name(RESPONSES_FOLDER));
         let path = folder.clone().unwrap_or_default();
         let responses = ResponseStore::open(ledger, folder).map_err(|source| {
@@ -115,13 +115,13 @@ impl SnapshotStore {
     }
 
     /// Whether [`SnapshotStore::persist_storage_effects`] has work to do. Does not block.
-    pub fn has_storage_effects(&self) -> bool {
+    pub(crate) fn has_storage_effects(&self) -> bool {
         self.responses().is_some_and(|responses| responses.ledger.has_storage_effects())
     }
 
     /// Applies the ledger's response changes, spills its overdue outcomes, and schedules a rewrite of the files if it
     /// has erased a user.
-    pub fn persist_storage_effects(&self) -> io::Result<()> {
+    pub(crate) fn persist_storage_effects(&self) -> io::Result<()> {
         let Some(responses) = self.responses() else { return Ok(()) };
         responses.catch_up().map_err(|source| self.write_failed(source))?;
         while responses.ledger.is_spill_overdue() {
@@ -131,7 +131,7 @@ impl SnapshotStore {
     }
 
     /// Schedules a rewrite of the node's files.
-    pub fn record_erasure(&self) -> io::Result<()> {
+    pub(crate) fn record_erasure(&self) -> io::Result<()> {
         self.user_data.as_ref().map_or(Ok(()), |data| data.erasures.record())
     }
 
@@ -144,12 +144,12 @@ impl SnapshotStore {
         self.path.clone().unwrap_or_default()
     }
 
-    pub fn current_meta(&self) -> Option<SnapshotMeta> {
+    pub(crate) fn current_meta(&self) -> Option<SnapshotMeta> {
         self.current().as_ref().map(|current| current.meta.clone())
     }
 
     /// Opens the current snapshot for a transfer, if there is one.
-    pub fn read_current(&self) -> io::Result<Option<(SnapshotMeta, SnapshotData)>> {
+    pub(crate) fn read_current(&self) -> io::Result<Option<(SnapshotMeta, SnapshotData)>> {
         let _file = self.file.lock().expect("lock poisoned");
         let Some(Current { meta, bytes, .. }) = self.current().clone() else { return Ok(None) };
         let data = match (bytes, &self.path) {
@@ -189,7 +189,7 @@ impl SnapshotStore {
     }
 
     /// Whether the snapshot file failed verification.
-    pub fn is_file_damaged(&self) -> bool {
+    pub(crate) fn is_file_damaged(&self) -> bool {
         self.current().as_ref().is_some_and(|current| current.damage.is_some())
     }
 
@@ -213,12 +213,12 @@ impl SnapshotStore {
     }
 
     /// Estimates the size of the last saved snapshot with its responses. `u64::MAX` until this process saves one.
-    pub fn transfer_bytes(&self) -> u64 {
+    pub(crate) fn transfer_bytes(&self) -> u64 {
         self.transfer_bytes.load(Ordering::Relaxed)
     }
 
     /// Creates a buffer for an incoming snapshot.
-    pub fn spool(&self) -> io::Result<Spool> {
+    pub(crate) fn spool(&self) -> io::Result<Spool> {
         match &self.path {
             Some(path) => Spool::beside(path),
             None => Ok(Spool::Memory(Vec::new())),
@@ -264,7 +264,7 @@ impl SnapshotStore {
     }
 
     /// Runs `change` on the file and records `holds` as its new metadata. `None` means that the file was removed.
-    pub fn change_file(&self, holds: Option<SnapshotMeta>, change: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+    pub(crate) fn change_file(&self, holds: Option<SnapshotMeta>, change: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
         let _file = self.file.lock().expect("lock poisoned");
         change()?;
         *self.current() = holds.map(|meta| Current { meta, bytes: None, damage: None });

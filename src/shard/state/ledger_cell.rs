@@ -90,20 +90,20 @@ impl LedgerCell {
     }
 
     /// Moves outcomes from the heap to a file, if enough have accumulated. Blocks.
-    pub fn spill(&self) {
+    pub(crate) fn spill(&self) {
         let Some(files) = &self.outcome_files else { return };
         let copies = files.copy_or_warn(self.read(spill::due_segments));
         self.ledger().outcomes_spilled(copies);
     }
 
     /// See [`OutcomeFiles::is_overdue`].
-    pub fn is_spill_overdue(&self) -> bool {
+    pub(crate) fn is_spill_overdue(&self) -> bool {
         self.outcome_files.as_ref().is_some_and(|files| files.is_overdue(&self.ledger()))
     }
 
     /// Copies all spilled outcomes to a new file. This frees the old files, which may still hold outcomes that were
     /// replaced when a user was erased. Blocks.
-    pub fn rewrite_outcome_files(&self) -> io::Result<()> {
+    pub(crate) fn rewrite_outcome_files(&self) -> io::Result<()> {
         let in_files = self.read(|ledger| ledger.outcomes().in_files());
         let Some(files) = self.outcome_files.as_ref().filter(|_| !in_files.is_empty()) else { return Ok(()) };
         let copies = files.copy(in_files)?;
@@ -112,17 +112,17 @@ impl LedgerCell {
     }
 
     /// Whether there are response changes, an erasure or overdue outcomes to write.
-    pub fn has_storage_effects(&self) -> bool {
+    pub(crate) fn has_storage_effects(&self) -> bool {
         self.has_erased.load(Ordering::Acquire) || !self.response_changes().is_empty() || self.is_spill_overdue()
     }
 
     /// Returns the response changes since the last call, each with its number.
-    pub fn take_response_changes(&self) -> Vec<(u64, ResponseChange)> {
+    pub(crate) fn take_response_changes(&self) -> Vec<(u64, ResponseChange)> {
         mem::take(&mut self.response_changes())
     }
 
     /// Returns whether a user was erased since the last call.
-    pub fn take_erasure(&self) -> bool {
+    pub(crate) fn take_erasure(&self) -> bool {
         self.has_erased.swap(false, Ordering::AcqRel)
     }
 
@@ -161,7 +161,7 @@ impl LedgerCell {
     }
 
     /// The monotonic time in ms at which a snapshot last replaced the ledger, or 0.
-    pub fn restored_ms(&self) -> u64 {
+    pub(crate) fn restored_ms(&self) -> u64 {
         self.restored_ms.load(Ordering::Acquire)
     }
 
@@ -271,7 +271,7 @@ impl Frozen for View {
 }
 
 /// Returns a builder that validates a whole snapshot, but drops most of its outcomes. It needs no writable folder.
-pub fn rebuild_for_verification() -> Box<dyn Rebuild> {
+pub(crate) fn rebuild_for_verification() -> Box<dyn Rebuild> {
     Box::new(Rebuilding { restore: Restore::default(), outcomes: LoadedOutcomes::Discard })
 }
 

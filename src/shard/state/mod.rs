@@ -5,5 +5,5 @@
 
 pub(super) mod content;
 pub(super) mod ledger_cell;
-pub mod replicated;
+pub(crate) mod replicated;
 pub(super) mod spill;

@@ -30,18 +30,18 @@ pub(crate) struct OutcomeFiles {
 }
 
 impl OutcomeFiles {
-    pub fn in_folder(folder: PathBuf) -> Arc<OutcomeFiles> {
+    pub(crate) fn in_folder(folder: PathBuf) -> Arc<OutcomeFiles> {
         Arc::new(OutcomeFiles { folder, has_failed: AtomicBool::new(false) })
     }
 
     /// Whether the ledger must spill before it takes more outcomes. A snapshot or a replayed log adds them much faster
     /// than the periodic pass removes them.
-    pub fn is_overdue(&self, ledger: &Ledger) -> bool {
+    pub(crate) fn is_overdue(&self, ledger: &Ledger) -> bool {
         ledger.outcomes().packed_bytes().0 >= threshold_bytes(ledger) + BACKLOG_BYTES_MAX && !self.has_failed.load(Ordering::Relaxed)
     }
 
     /// Like [`OutcomeFiles::copy`], but logs a failure and returns no copies, because the outcomes can stay on the heap.
-    pub fn copy_or_warn(&self, segments: Vec<Spillable>) -> Vec<(Spillable, Bytes)> {
+    pub(crate) fn copy_or_warn(&self, segments: Vec<Spillable>) -> Vec<(Spillable, Bytes)> {
         if segments.is_empty() {
             return Vec::new();
         }
@@ -99,10 +99,10 @@ pub(crate) mod testing {
 
     thread_local! {
         /// The most bytes of packed outcomes that any ledger had on the heap, while this thread loaded or changed it.
-        pub static HEAP_PEAK_BYTES: Cell<u64> = const { Cell::new(0) };
+        pub(crate) static HEAP_PEAK_BYTES: Cell<u64> = const { Cell::new(0) };
     }
 
-    pub fn record_heap_peak(ledger: &Ledger) {
+    pub(crate) fn record_heap_peak(ledger: &Ledger) {
         HEAP_PEAK_BYTES.set(HEAP_PEAK_BYTES.get().max(ledger.outcomes().packed_bytes().0));
     }
 }

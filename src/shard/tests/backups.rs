@@ -13,7 +13,7 @@ use crate::ledger::model::engagement::{Engagement, Payload};
 use crate::ledger::model::ids::{DeviceId, EdgeId, EngagementId, ShardId};
 use crate::ledger::model::reply::State;
 use crate::shard::backup::file::{BackupHeader, Writer};
-use crate::shard::backup::restore::{self, NewNode, RestoreError};
+use crate::shard::backup::restore::{self, Input, NewNode, RestoreError};
 use crate::shard::data_dir::set_aside;
 use crate::shard::{Home, ShardError, Shards};
 
@@ -40,7 +40,7 @@ async fn fill(shards: &Shards) -> Vec<String> {
 }
 
 /// Writes a backup file the way the CLI does.
-pub async fn back_up(shards: &Shards, folder: &Path) -> PathBuf {
+pub(crate) async fn back_up(shards: &Shards, folder: &Path) -> PathBuf {
     let path = folder.join("backup");
     let header = BackupHeader { cluster_id: shards.cluster_id().to_owned(), shards: shards.shard_count(), made_at_ms: 7 };
     let mut writer = Writer::begin(std::fs::File::create(&path).unwrap(), &header).unwrap();
@@ -55,7 +55,7 @@ pub async fn back_up(shards: &Shards, folder: &Path) -> PathBuf {
     path
 }
 
-pub fn new_node(data_dir: &Path) -> NewNode<'_> {
+pub(crate) fn new_node(data_dir: &Path) -> NewNode<'_> {
     NewNode { data_dir, shard_count: 2, name: "n1", new_note: |_, _, _| None }
 }
 
@@ -71,9 +71,9 @@ async fn restore_reproduces_the_backed_up_state() {
     shards.stop().await;
 
     let mut progress = Vec::new();
-    let summary = restore::restore(&path, &new_node(new.path()), |done| progress.push(done)).unwrap();
+    let summary = restore::restore(Input::open(&path).unwrap(), &new_node(new.path()), |_| {}, |done| progress.push(done)).unwrap();
     assert_eq!((summary.users, progress), (50, vec![1, 2]));
-    assert_eq!(summary, restore::check(&path, |_| {}).unwrap());
+    assert_eq!(summary, restore::check(Input::open(&path).unwrap(), None, |_| {}).unwrap());
     // Start twice: from the restored data, then from the data that the restored node wrote.
     for _ in 0..2 {
         let shards = start(config(Some(new.path()))).await.unwrap();
@@ -106,16 +106,22 @@ async fn restore_is_atomic_and_needs_an_empty_directory() {
 
     let bytes = std::fs::read(&path).unwrap();
     std::fs::write(&path, &bytes[..bytes.len() - 20]).unwrap();
-    let error = restore::restore(&path, &new_node(new.path()), |_| {}).unwrap_err().to_string();
+    let error = restore::restore(Input::open(&path).unwrap(), &new_node(new.path()), |_| {}, |_| {}).unwrap_err().to_string();
     assert!(error.contains("cannot read"), "{error}");
     assert!(!new.path().join("snapshots").exists() && !new.path().join("node.json").exists());
 
     std::fs::write(&path, &bytes).unwrap();
     let other_count = NewNode { shard_count: 3, ..new_node(new.path()) };
-    assert!(matches!(restore::restore(&path, &other_count, |_| {}), Err(RestoreError::ShardCount { stored: 2, configured: 3 })));
+    assert!(matches!(
+        restore::restore(Input::open(&path).unwrap(), &other_count, |_| {}, |_| {}),
+        Err(RestoreError::ShardCount { stored: 2, configured: 3 })
+    ));
     std::fs::write(new.path().join("secrets.toml"), "").unwrap();
-    restore::restore(&path, &new_node(new.path()), |_| {}).unwrap();
-    assert!(matches!(restore::restore(&path, &new_node(new.path()), |_| {}), Err(RestoreError::NotEmpty { .. })));
+    restore::restore(Input::open(&path).unwrap(), &new_node(new.path()), |_| {}, |_| {}).unwrap();
+    assert!(matches!(
+        restore::restore(Input::open(&path).unwrap(), &new_node(new.path()), |_| {}, |_| {}),
+        Err(RestoreError::NotEmpty { .. })
+    ));
 }
 
 /// Otherwise an empty cluster would replace the data that was set aside.
@@ -138,17 +144,17 @@ async fn interrupted_restore_blocks_startup() {
     assert!(kept.join("node.json").exists() && is_rejected(), "nothing is restored yet");
     std::fs::rename(&kept, data.path().join("set-aside/unfinished")).unwrap();
     assert!(is_rejected() && kept.join("node.json").exists(), "interrupted while moving the old data");
-    let killed = || restore::restore(&path, &new_node(data.path()), |_| panic!("simulated crash"));
+    let killed = || restore::restore(Input::open(&path).unwrap(), &new_node(data.path()), |_| {}, |_| panic!("simulated crash"));
     std::panic::catch_unwind(killed).unwrap_err();
     assert!(is_rejected(), "one of two shards is restored");
 
     // Make only the last file unwritable.
     std::fs::create_dir(data.path().join("node.json.unfinished")).unwrap();
-    restore::restore(&path, &new_node(data.path()), |_| {}).unwrap_err();
+    restore::restore(Input::open(&path).unwrap(), &new_node(data.path()), |_| {}, |_| {}).unwrap_err();
     assert!(is_rejected() && data.path().join("snapshots").exists());
     std::fs::remove_dir(data.path().join("node.json.unfinished")).unwrap();
 
-    restore::restore(&path, &new_node(data.path()), |_| {}).unwrap();
+    restore::restore(Input::open(&path).unwrap(), &new_node(data.path()), |_| {}, |_| {}).unwrap();
     let shards = start(config(Some(data.path()))).await.unwrap();
     assert_eq!(all_of(&shards, &names).await, before);
     shards.stop().await;
@@ -164,7 +170,7 @@ async fn restore_finishes_an_interrupted_set_aside_first() {
     let unfinished = new.path().join("set-aside/unfinished");
     std::fs::create_dir_all(&unfinished).unwrap();
     std::fs::write(unfinished.join("node.json"), "old").unwrap();
-    restore::restore(&path, &new_node(new.path()), |_| {}).unwrap();
+    restore::restore(Input::open(&path).unwrap(), &new_node(new.path()), |_| {}, |_| {}).unwrap();
     // Same step as node startup.
     set_aside::finish(new.path()).unwrap();
     assert_eq!(std::fs::read_to_string(new.path().join("set-aside/1/node.json")).unwrap(), "old");
@@ -193,7 +199,7 @@ async fn restore_brings_every_shard_to_the_newest_edit() {
     let path = back_up(&shards, folder.path()).await;
     shards.stop().await;
 
-    restore::restore(&path, &new_node(new.path()), |_| {}).unwrap();
+    restore::restore(Input::open(&path).unwrap(), &new_node(new.path()), |_| {}, |_| {}).unwrap();
     let shards = start(config(Some(new.path()))).await.unwrap();
     assert_eq!([campaign(&shards, 0).await, campaign(&shards, 1).await], [newest.clone(), newest]);
     shards.stop().await;

@@ -121,17 +121,17 @@ impl Cluster {
     }
 
     /// Like `start`, with one node per disk.
-    pub async fn start_on_disks(folder: &Path, disks: &[RamDisk]) -> Cluster {
+    pub(crate) async fn start_on_disks(folder: &Path, disks: &[RamDisk]) -> Cluster {
         Cluster::empty(Some(folder), disks, |_| ()).with_nodes(disks.len() as u64).await
     }
 
     /// Starts one node per disk. All nodes are voters of all shards.
-    pub async fn on_disks(folder: &Path, disks: &[RamDisk]) -> Cluster {
+    pub(crate) async fn on_disks(folder: &Path, disks: &[RamDisk]) -> Cluster {
         Cluster::start_on_disks(folder, disks).await.widened().await
     }
 
     /// Starts in-memory nodes that support no newer rules than `version`. All nodes are voters of all shards.
-    pub async fn with_rules(count: u64, version: Version) -> Cluster {
+    pub(crate) async fn with_rules(count: u64, version: Version) -> Cluster {
         let cluster = Cluster::empty(None, &[], |_| ());
         cluster.net.all_know(version);
         cluster.with_nodes(count).await.widened().await
@@ -221,7 +221,7 @@ impl Cluster {
     }
 
     /// Adds all nodes as voters.
-    pub async fn widen(&self, shard: ShardId) {
+    pub(crate) async fn widen(&self, shard: ShardId) {
         let all: Vec<NodeId> = self.nodes.iter().map(|node| node.id).collect();
         for node in &self.nodes {
             let name = format!("n{}", node.id);
@@ -266,7 +266,7 @@ impl Cluster {
 }
 
 /// Proposes once. A timeout counts as an unknown result.
-pub async fn try_propose(shards: &Shards, command: Command) -> Result<Applied, ProposeError> {
+pub(crate) async fn try_propose(shards: &Shards, command: Command) -> Result<Applied, ProposeError> {
     let (sender, receiver) = oneshot::channel();
     shards.propose(
         command,
@@ -281,6 +281,6 @@ pub async fn try_propose(shards: &Shards, command: Command) -> Result<Applied, P
 }
 
 /// Returns the name of a user in `shard`.
-pub fn user_of(shards: &Shards, shard: ShardId) -> String {
+pub(crate) fn user_of(shards: &Shards, shard: ShardId) -> String {
     (0..).map(|number| format!("u{number}")).find(|name| shards.shard_of(&user(name)) == shard).unwrap()
 }

@@ -13,7 +13,7 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Cluster {
     /// Waits for the metadata group's leader and returns it.
-    pub async fn meta_leader(&self) -> &TestNode {
+    pub(crate) async fn meta_leader(&self) -> &TestNode {
         let mut found = None;
         eventually("the metadata group has a leader", async || {
             for node in &self.nodes {
@@ -28,7 +28,7 @@ impl Cluster {
     }
 
     /// Makes all nodes voters of the metadata group.
-    pub async fn widen_meta(&self) {
+    pub(crate) async fn widen_meta(&self) {
         let all: Vec<NodeId> = self.nodes.iter().map(|node| node.id).collect();
         eventually("all nodes are voters", async || {
             let leader = self.meta_leader().await.shards.meta();

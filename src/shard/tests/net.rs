@@ -43,7 +43,7 @@ struct State {
 
 /// The link to one node, on which the other lanes overtake the snapshot lane.
 #[derive(Clone, Debug)]
-pub struct LimitedLink {
+pub(crate) struct LimitedLink {
     to: NodeId,
     mbit: u32,
     round_trip: Duration,
@@ -74,30 +74,30 @@ impl Net {
             Some(LimitedLink { to, mbit, round_trip, free_at, urgent_bytes: 0, bulk_bytes: 0, longest_queue: Duration::ZERO });
     }
 
-    pub fn limited_link(&self) -> LimitedLink {
+    pub(crate) fn limited_link(&self) -> LimitedLink {
         self.0.lock().unwrap().limited.clone().unwrap()
     }
 
     /// Drops the requests to one replica.
-    pub fn lose_group(&self, node: NodeId, group: ShardId) {
+    pub(crate) fn lose_group(&self, node: NodeId, group: ShardId) {
         self.0.lock().unwrap().lost_group = Some((node, group));
     }
 
-    pub fn plug(&self, node: NodeId, service: Arc<dyn Serve>) {
+    pub(crate) fn plug(&self, node: NodeId, service: Arc<dyn Serve>) {
         self.0.lock().unwrap().services.insert(node, service);
     }
 
-    pub fn unplug(&self, node: NodeId) {
+    pub(crate) fn unplug(&self, node: NodeId) {
         self.0.lock().unwrap().services.remove(&node);
     }
 
     /// Isolates a node in both directions.
-    pub fn cut_off(&self, node: NodeId) {
+    pub(crate) fn cut_off(&self, node: NodeId) {
         self.0.lock().unwrap().cut_off.insert(node);
     }
 
     /// Drops the requests and responses to a node, but delivers its own requests.
-    pub fn cut_off_inbound(&self, node: NodeId) {
+    pub(crate) fn cut_off_inbound(&self, node: NodeId) {
         self.0.lock().unwrap().send_only = Some(node);
     }
 
@@ -118,7 +118,7 @@ impl Net {
     }
 
     /// Sets the rule version that all nodes support.
-    pub fn all_know(&self, version: Version) {
+    pub(crate) fn all_know(&self, version: Version) {
         self.0.lock().unwrap().version = Some(version);
     }
 
@@ -136,7 +136,7 @@ impl Net {
     }
 
     /// How many messages with entries were sent to a node.
-    pub fn append_count(&self, to: NodeId) -> usize {
+    pub(crate) fn append_count(&self, to: NodeId) -> usize {
         self.0.lock().unwrap().append_counts.get(&to).copied().unwrap_or(0)
     }
 
@@ -157,7 +157,7 @@ impl Net {
 }
 
 /// One node's end of the links.
-pub struct Port {
+pub(crate) struct Port {
     pub net: Arc<Net>,
     pub me: NodeId,
 }

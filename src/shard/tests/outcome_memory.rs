@@ -14,7 +14,7 @@ use crate::ledger::Command;
 use crate::ledger::model::ids::{EngagementId, ShardId};
 use crate::ledger::outcomes::outcome::NoticeOutcome;
 use crate::shard::backup::data_dir::DataDirs;
-use crate::shard::backup::restore::{self, NewNode};
+use crate::shard::backup::restore::{self, Input, NewNode};
 use crate::shard::state::spill::testing::HEAP_PEAK_BYTES;
 use crate::util::rng::rng;
 
@@ -101,11 +101,12 @@ async fn verification_and_restore_keep_outcomes_off_the_heap() {
     let before = all_of(&cluster.node(1).shards, &[]).await;
     let backup = back_up(&cluster.node(1).shards, folder.path()).await;
     cluster.stop().await;
-    restore::check(&backup, |_| {}).unwrap();
+    restore::check(Input::open(&backup).unwrap(), None, |_| {}).unwrap();
     assert_small_heap("the verification");
 
     let restored = tempfile::tempdir().unwrap();
-    restore::restore(&backup, &NewNode { shard_count: 1, ..new_node(&restored.path().join("1")) }, |_| {}).unwrap();
+    restore::restore(Input::open(&backup).unwrap(), &NewNode { shard_count: 1, ..new_node(&restored.path().join("1")) }, |_| {}, |_| {})
+        .unwrap();
     assert_small_heap("the restore");
     let cluster = Cluster::start(1, Some(restored.path()), |config| config.shard_count = 1).await;
     assert!(all_of(&cluster.node(1).shards, &[]).await == before);

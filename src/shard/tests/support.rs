@@ -27,7 +27,7 @@ const DEADLINE: Duration = Duration::from_secs(120);
 
 /// Records the effects of the proposer's own commands.
 #[derive(Default)]
-pub struct EffectLog(pub Mutex<Vec<Effect>>);
+pub(crate) struct EffectLog(pub Mutex<Vec<Effect>>);
 
 impl EffectSink for EffectLog {
     fn dispatch_effects(&self, effects: Vec<Effect>) {
@@ -51,7 +51,7 @@ pub async fn start(config: ShardsConfig) -> Result<Arc<Shards>, ShardError> {
 }
 
 /// Like `start`, with a custom effect handler.
-pub async fn start_with(config: ShardsConfig, effects: Arc<dyn EffectSink>) -> Result<Arc<Shards>, ShardError> {
+pub(crate) async fn start_with(config: ShardsConfig, effects: Arc<dyn EffectSink>) -> Result<Arc<Shards>, ShardError> {
     let home = Home::open(config.data_dir.as_deref())?;
     home.found(config.shard_count)?;
     let shards = Shards::start(config, home, ShardPorts::alone(effects), Handle::current()).await?;
@@ -64,7 +64,7 @@ pub async fn start_with(config: ShardsConfig, effects: Arc<dyn EffectSink>) -> R
     }
 }
 
-pub fn user(name: &str) -> UserId {
+pub(crate) fn user(name: &str) -> UserId {
     UserId::parse(name).unwrap()
 }
 
@@ -79,17 +79,17 @@ pub fn publish(name: &str, id: &str) -> Command {
     Command::Publish { user: user(name), engagement: Arc::new(engagement(id)) }
 }
 
-pub fn publish_for(name: &str, id: &str, ttl: Millis) -> Command {
+pub(crate) fn publish_for(name: &str, id: &str, ttl: Millis) -> Command {
     Command::Publish { user: user(name), engagement: Arc::new(Engagement { ttl: Some(ttl), ..engagement(id) }) }
 }
 
-pub fn attach(name: &str, edge: EdgeId) -> Command {
+pub(crate) fn attach(name: &str, edge: EdgeId) -> Command {
     let attach = Attach::new(DeviceId::parse("d1").unwrap(), ConnectionId { edge, number: 1 });
     Command::Attach { user: user(name), attach }
 }
 
 /// Proposes a command and waits for its result.
-pub async fn propose(shards: &Shards, command: Command) -> Result<Applied, ProposeError> {
+pub(crate) async fn propose(shards: &Shards, command: Command) -> Result<Applied, ProposeError> {
     let (sender, receiver) = oneshot::channel();
     shards.propose(
         command,
@@ -101,7 +101,7 @@ pub async fn propose(shards: &Shards, command: Command) -> Result<Applied, Propo
 }
 
 /// Polls until `condition` returns `true`.
-pub async fn eventually(what: &str, mut condition: impl AsyncFnMut() -> bool) {
+pub(crate) async fn eventually(what: &str, mut condition: impl AsyncFnMut() -> bool) {
     let waiting = async {
         while !condition().await {
             tokio::time::sleep(Duration::from_millis(5)).await;
@@ -111,7 +111,7 @@ pub async fn eventually(what: &str, mut condition: impl AsyncFnMut() -> bool) {
 }
 
 /// Returns these users' deliveries and all shards' outcomes, in a form that is stable across restarts.
-pub async fn all_of(shards: &Shards, users: &[String]) -> (Vec<Vec<DeliveryView>>, Vec<Vec<(u64, Outcome)>>) {
+pub(crate) async fn all_of(shards: &Shards, users: &[String]) -> (Vec<Vec<DeliveryView>>, Vec<Vec<(u64, Outcome)>>) {
     let mut deliveries = Vec::new();
     for name in users {
         deliveries.push(shards.deliveries(&user(name), 0, 10_000).await.unwrap());
@@ -127,7 +127,7 @@ pub async fn all_of(shards: &Shards, users: &[String]) -> (Vec<Vec<DeliveryView>
 }
 
 /// Flips a bit of a file.
-pub fn flip(path: &Path, position: usize) {
+pub(crate) fn flip(path: &Path, position: usize) {
     let file = std::fs::File::options().read(true).write(true).open(path).unwrap();
     let mut byte = [0];
     file.read_exact_at(&mut byte, position as u64).unwrap();
@@ -136,7 +136,7 @@ pub fn flip(path: &Path, position: usize) {
 
 /// Returns a file's content without trailing zeros, and its full length. Journals are preallocated, so they are mostly
 /// zeros, and scanning those byte by byte is slow in an unoptimised build.
-pub fn read_trimmed(path: &Path) -> std::io::Result<(Vec<u8>, u64)> {
+pub(crate) fn read_trimmed(path: &Path) -> std::io::Result<(Vec<u8>, u64)> {
     static ZEROS: [u8; 64 * 1024] = [0; 64 * 1024];
     let mut file = std::fs::File::open(path)?;
     let (mut content, mut block, mut length) = (Vec::new(), vec![0; ZEROS.len()], 0);
@@ -156,13 +156,13 @@ pub fn read_trimmed(path: &Path) -> std::io::Result<(Vec<u8>, u64)> {
 }
 
 /// Writes `content` and extends the file to `length` with a hole.
-pub fn write_sparse(path: &Path, content: &[u8], length: u64) {
+pub(crate) fn write_sparse(path: &Path, content: &[u8], length: u64) {
     std::fs::write(path, content).unwrap();
     std::fs::File::options().write(true).open(path).unwrap().set_len(length).unwrap();
 }
 
 /// The newest journal of the log's database.
-pub fn journal(folder: &Path) -> PathBuf {
+pub(crate) fn journal(folder: &Path) -> PathBuf {
     let files = std::fs::read_dir(folder).unwrap().map(|file| file.unwrap().path());
     files.filter(|path| path.extension().is_some_and(|ending| ending == "jnl")).max().unwrap()
 }

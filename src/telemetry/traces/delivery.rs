@@ -92,7 +92,7 @@ fn record_child_span(
 }
 
 /// Records an `offer` span, from the ledger creating the offer until it is passed to the connection.
-pub fn offered(user: &UserId, offer: &Offer) {
+pub(crate) fn offered(user: &UserId, offer: &Offer) {
     if traces().is_some() {
         let count = vec![KeyValue::new("engage.offer", i64::from(offer.offer))];
         record_child_span("offer", user, &offer.id, offer.window, UNIX_EPOCH + Duration::from_millis(offer.at.0), count);
@@ -100,7 +100,7 @@ pub fn offered(user: &UserId, offer: &Offer) {
 }
 
 /// Records an `ack` span, from receiving the device's message at `taken_at` until its confirm.
-pub fn confirmed(user: &UserId, confirm: &Confirm, taken_at: Instant) {
+pub(crate) fn confirmed(user: &UserId, confirm: &Confirm, taken_at: Instant) {
     if traces().is_some() {
         record_child_span("ack", user, &confirm.id, confirm.window, clock::cluster_time(taken_at), state_of(confirm));
     }

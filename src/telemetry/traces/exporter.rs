@@ -87,7 +87,7 @@ pub fn start(settings: &Settings<'_>, threads: &Handle) -> Result<(), StartError
 ///
 /// # Errors
 /// Returns the [`StartError`] that [`start`] would return.
-pub fn check_url(url: &str) -> Result<(), StartError> {
+pub(crate) fn check_url(url: &str) -> Result<(), StartError> {
     if is_sdk_disabled() {
         return Ok(());
     }
@@ -120,7 +120,7 @@ pub async fn end() {
 
 /// Returns whether tracing is enabled.
 #[must_use]
-pub fn is_enabled() -> bool {
+pub(crate) fn is_enabled() -> bool {
     traces().is_some()
 }
 

@@ -28,7 +28,7 @@ impl DeliveryTrace {
     }
 
     /// Returns whether the trace is sampled at the rate `percent`. All nodes reach the same decision.
-    pub fn is_sampled_at(&self, percent: u8) -> bool {
+    pub(crate) fn is_sampled_at(&self, percent: u8) -> bool {
         is_sampled_at(self.trace, percent)
     }
 

@@ -15,6 +15,6 @@ mod identity;
 mod request;
 mod transport;
 
-pub use delivery::{Commit, confirmed, offered};
-pub use exporter::{Settings, StartError, check_url, end, is_enabled, start};
-pub use request::{Caller, RequestSpan};
+pub(crate) use delivery::{Commit, confirmed, offered};
+pub(crate) use exporter::{Settings, StartError, check_url, end, is_enabled, start};
+pub(crate) use request::{Caller, RequestSpan};

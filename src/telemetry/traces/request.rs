@@ -41,7 +41,7 @@ impl Extractor for Caller<'_> {
 
 /// The span of an in-flight request.
 #[derive(Debug)]
-pub struct RequestSpan {
+pub(crate) struct RequestSpan {
     /// `None` if the request is not sampled.
     context: Option<SpanContext>,
     parent: SpanId,

@@ -60,11 +60,6 @@ pub fn write_text(out: &mut Vec<u8>, text: &str) {
     write(out, 0x81, text.as_bytes());
 }
 
-/// Writes a binary frame.
-pub fn write_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
-    write(out, 0x82, bytes);
-}
-
 /// Writes a pong frame.
 pub fn write_pong(out: &mut Vec<u8>, payload: &[u8]) {
     write(out, 0x8a, payload);

@@ -9,9 +9,9 @@ use crate::config::Secret;
 /// The default number of page views per second in [`Job::PageViews`].
 pub const PAGE_VIEW_RATE: f64 = 400.0;
 /// The default number of events and publishes per second in [`Job::Triggers`].
-pub const TRIGGER_RATE: f64 = 100.0;
+pub(crate) const TRIGGER_RATE: f64 = 100.0;
 /// The default number of campaigns in [`Job::History`].
-pub const HISTORY_CAMPAIGN_COUNT: usize = 500;
+pub(crate) const HISTORY_CAMPAIGN_COUNT: usize = 500;
 
 /// The benchmark to run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -60,7 +60,7 @@ impl Report {
 
     /// Looks up a value by its JSON key.
     #[must_use]
-    pub fn figure(&self, key: &str) -> Option<f64> {
+    pub(crate) fn figure(&self, key: &str) -> Option<f64> {
         self.metrics.iter().find(|metric| metric.key == key).map(|metric| metric.value)
     }
 

@@ -69,7 +69,7 @@ const THREADS: [(&str, &str); 3] = [("shards", "shards"), ("engage-log", "log"),
 
 /// Returns a process's voluntary context switches by thread role.
 #[must_use]
-pub fn wakeups(pid: u32) -> BTreeMap<&'static str, u64> {
+pub(crate) fn wakeups(pid: u32) -> BTreeMap<&'static str, u64> {
     let mut counts = BTreeMap::new();
     // Threads that exit concurrently are skipped.
     let threads = fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();

@@ -92,7 +92,7 @@ pub async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError
 ///
 /// # Errors
 /// Returns [`BenchError`] if the job cannot be completed.
-pub async fn run_with_pids(options: &Options, pids: &[u32], show: Show<'_>) -> Result<Report, BenchError> {
+pub(crate) async fn run_with_pids(options: &Options, pids: &[u32], show: Show<'_>) -> Result<Report, BenchError> {
     let mut nodes = TargetNodes::prepare(options, &|progress| show(Stage::Nodes(progress))).await?;
     nodes.given_pids = Some(pids.to_vec());
     deliver::run(&nodes, options, show).await
@@ -102,7 +102,7 @@ pub async fn run_with_pids(options: &Options, pids: &[u32], show: Show<'_>) -> R
 ///
 /// # Errors
 /// Returns [`BenchError`] if the job cannot be completed.
-pub async fn run_answers(options: &Options, response_count: usize, show: Show<'_>) -> Result<Report, BenchError> {
+pub(crate) async fn run_answers(options: &Options, response_count: usize, show: Show<'_>) -> Result<Report, BenchError> {
     answers::run(options, response_count.max(1), show).await
 }
 
@@ -110,7 +110,7 @@ pub async fn run_answers(options: &Options, response_count: usize, show: Show<'_
 ///
 /// # Errors
 /// Returns [`BenchError`] if the job cannot be completed.
-pub async fn run_conditions(options: &Options, campaign_count: usize, show: Show<'_>) -> Result<Report, BenchError> {
+pub(crate) async fn run_conditions(options: &Options, campaign_count: usize, show: Show<'_>) -> Result<Report, BenchError> {
     forbid_existing_cluster(options)?;
     conditions::run(options, campaign_count, show).await
 }
@@ -119,7 +119,7 @@ pub async fn run_conditions(options: &Options, campaign_count: usize, show: Show
 ///
 /// # Errors
 /// Returns [`BenchError`] if the job cannot be completed.
-pub async fn run_waiting_survey(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
+pub(crate) async fn run_waiting_survey(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     forbid_existing_cluster(options)?;
     let nodes = TargetNodes::prepare(options, &|progress| show(Stage::Nodes(progress))).await?;
     page_views::run_with_survey(&nodes, options, show).await

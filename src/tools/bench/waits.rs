@@ -6,7 +6,7 @@ use std::time::Duration;
 use hdrhistogram::Histogram;
 
 /// The time covered by one point in the plot.
-pub const SLOT: Duration = Duration::from_millis(250);
+pub(crate) const SLOT: Duration = Duration::from_millis(250);
 /// One hour. Later samples go into the last slot.
 const SLOTS_MAX: usize = 4 * 3_600;
 const LONGEST_US: u64 = 600_000_000;
@@ -21,7 +21,7 @@ pub struct Waits {
 
 /// A point of the plot.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Point {
+pub(crate) struct Point {
     /// Start of the slot, in seconds since the start of the run.
     pub at_s: f64,
     /// The median.
@@ -103,7 +103,7 @@ impl Waits {
 
     /// Returns one point for each slot that has samples.
     #[must_use]
-    pub fn points(&self) -> Vec<Point> {
+    pub(crate) fn points(&self) -> Vec<Point> {
         let slots = self.slots.iter().enumerate().filter_map(|(slot, waits)| Some((slot, waits.as_ref()?)));
         slots
             .map(|(slot, waits)| Point {

@@ -7,7 +7,7 @@ use crate::tools::local_cluster::FleetError;
 
 /// The demo failed to start or to handle a request from its page.
 #[derive(Debug, thiserror::Error)]
-pub enum DemoError {
+pub(crate) enum DemoError {
     #[error("cannot listen on 127.0.0.1:{port}: {error}; hint: choose another port with --port, or omit --port to use a free one")]
     Port { port: u16, error: io::Error },
     #[error(transparent)]

@@ -24,5 +24,5 @@ mod publisher;
 mod site;
 mod start;
 
-pub use error::DemoError;
-pub use start::{Demo, DemoOptions};
+pub(crate) use error::DemoError;
+pub(crate) use start::{Demo, DemoOptions};

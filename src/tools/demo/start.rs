@@ -21,13 +21,13 @@ const SHARDS: u16 = 6;
 
 /// Options for [`Demo::start`].
 #[derive(Clone, Copy, Debug, Default)]
-pub struct DemoOptions {
+pub(crate) struct DemoOptions {
     /// The port of the page.
     pub port: Option<u16>,
 }
 
 /// A running demo. Dropping it stops the nodes.
-pub struct Demo {
+pub(crate) struct Demo {
     server: Server,
     port: u16,
     shared: web::Data<Shared>,

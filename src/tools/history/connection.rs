@@ -58,7 +58,7 @@ impl Connection<'_> {
 
     /// Returns whether the response for this reference arrived through a separate POST rather than the stream.
     #[must_use]
-    pub fn is_posted(&self, reference: Option<i64>) -> bool {
+    pub(crate) fn is_posted(&self, reference: Option<i64>) -> bool {
         self.transport == Transport::Stream && reference.is_some()
     }
 

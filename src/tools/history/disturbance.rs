@@ -30,7 +30,7 @@ impl Spans {
 
     /// Returns whether any span, extended by `grace`, overlaps `from..=to`.
     #[must_use]
-    pub fn meets(&self, from: u64, to: u64, grace: u64) -> bool {
+    pub(crate) fn meets(&self, from: u64, to: u64, grace: u64) -> bool {
         let later = self.0.partition_point(|span| span.to.saturating_add(grace) < from);
         self.0.get(later).is_some_and(|span| span.from <= to)
     }
@@ -94,7 +94,7 @@ impl Faults {
 
     /// Returns whether a node had a fault during a time range, or up to `grace` before it.
     #[must_use]
-    pub fn disturbs(&self, node: &str, (from, to): (u64, u64), grace: u64) -> bool {
+    pub(crate) fn disturbs(&self, node: &str, (from, to): (u64, u64), grace: u64) -> bool {
         self.disturbed.get(node).is_some_and(|spans| spans.meets(from, to, grace))
     }
 
@@ -110,7 +110,7 @@ impl Faults {
 
     /// Returns the spans without a quorum.
     #[must_use]
-    pub fn without_majority(&self) -> &Spans {
+    pub(crate) fn without_majority(&self) -> &Spans {
         &self.without_majority
     }
 
@@ -122,19 +122,19 @@ impl Faults {
 
     /// Returns the spans in which links between nodes were broken or unresponsive.
     #[must_use]
-    pub fn of_links(&self) -> &Spans {
+    pub(crate) fn of_links(&self) -> &Spans {
         &self.of_links
     }
 
     /// Returns the spans in which links between running nodes were unreliable.
     #[must_use]
-    pub fn shaky(&self) -> &Spans {
+    pub(crate) fn shaky(&self) -> &Spans {
         &self.shaky
     }
 
     /// Whether any wall clock jumped.
     #[must_use]
-    pub fn has_jumps(&self) -> bool {
+    pub(crate) fn has_jumps(&self) -> bool {
         self.has_jumps
     }
 

@@ -265,7 +265,7 @@ impl<'a> Facts<'a> {
 
     /// Returns the moment of the entry at index `position`.
     #[must_use]
-    pub fn moment(&self, position: usize) -> Moment {
+    pub(crate) fn moment(&self, position: usize) -> Moment {
         self.order.moment(self.entries, position)
     }
 
@@ -277,7 +277,7 @@ impl<'a> Facts<'a> {
 
     /// Looks up a call by its number.
     #[must_use]
-    pub fn call_of(&self, call: u64) -> Option<&Call<'a>> {
+    pub(crate) fn call_of(&self, call: u64) -> Option<&Call<'a>> {
         self.index.calls.get(&call).map(|index| &self.calls[*index])
     }
 
@@ -289,7 +289,7 @@ impl<'a> Facts<'a> {
 
     /// The connections of a device, in the order of their hellos.
     #[must_use]
-    pub fn connections_of<'s>(&'s self, user: &'s str, device: &'s str) -> &'s [usize] {
+    pub(crate) fn connections_of<'s>(&'s self, user: &'s str, device: &'s str) -> &'s [usize] {
         self.devices.get(&(user, device)).map_or(&[], Vec::as_slice)
     }
 
@@ -300,7 +300,7 @@ impl<'a> Facts<'a> {
 
     /// Returns false for the key of a device-scoped engagement itself, whose deliveries have per-device keys.
     #[must_use]
-    pub fn is_delivery(&self, delivery: &Delivery<'_>) -> bool {
+    pub(crate) fn is_delivery(&self, delivery: &Delivery<'_>) -> bool {
         delivery.key.device.is_some() || self.names[delivery.name].scope == Scope::User
     }
 }

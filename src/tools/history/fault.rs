@@ -87,43 +87,43 @@ impl Fault {
 
     /// Returns whether links between nodes may break and lose messages. A link that is too slow counts as broken.
     #[must_use]
-    pub fn breaks_links(self) -> bool {
+    pub(crate) fn breaks_links(self) -> bool {
         self.silences() || matches!(self, Fault::Loss | Fault::Delay | Fault::Stop)
     }
 
     /// Returns whether links between running nodes may break repeatedly.
     #[must_use]
-    pub fn shakes_links(self) -> bool {
+    pub(crate) fn shakes_links(self) -> bool {
         matches!(self, Fault::Loss | Fault::Delay)
     }
 
     /// Returns whether the node may be unable to reach the owners on behalf of its clients.
     #[must_use]
-    pub fn silences(self) -> bool {
+    pub(crate) fn silences(self) -> bool {
         matches!(self, Fault::Kill | Fault::Wipe | Fault::Pause | Fault::Cut | Fault::CutOneWay | Fault::PartialCut)
     }
 
     /// Returns whether the node disconnects its clients.
     #[must_use]
-    pub fn sends_away(self) -> bool {
+    pub(crate) fn sends_away(self) -> bool {
         matches!(self, Fault::Stop | Fault::Drain | Fault::Remove)
     }
 
     /// Returns whether the fault can slow down clients on any node.
     #[must_use]
-    pub fn slows(self) -> bool {
+    pub(crate) fn slows(self) -> bool {
         matches!(self, Fault::Delay | Fault::Loss | Fault::SlowDisk)
     }
 
     /// Returns whether the fault has no duration.
     #[must_use]
-    pub fn is_momentary(self) -> bool {
+    pub(crate) fn is_momentary(self) -> bool {
         matches!(self, Fault::DropClients)
     }
 
     /// Returns whether the fault must have no effect on clients.
     #[must_use]
-    pub fn is_harmless(self) -> bool {
+    pub(crate) fn is_harmless(self) -> bool {
         matches!(self, Fault::ClockJump)
     }
 }

@@ -32,26 +32,26 @@ impl Order {
 
     /// Returns whether the entries come from several processes.
     #[must_use]
-    pub fn is_loose(self) -> bool {
+    pub(crate) fn is_loose(self) -> bool {
         self.slack_us.is_some()
     }
 
     /// Returns the moment of the entry at index `position`. Moments never decrease with the index.
     #[must_use]
-    pub fn moment(self, entries: &[Entry], position: usize) -> Moment {
+    pub(crate) fn moment(self, entries: &[Entry], position: usize) -> Moment {
         if self.is_loose() { entries[position].t } else { position as Moment }
     }
 
     /// Returns whether `first` definitely happened before `second`.
     #[must_use]
-    pub fn is_before(self, first: Moment, second: Moment) -> bool {
+    pub(crate) fn is_before(self, first: Moment, second: Moment) -> bool {
         first.saturating_add(self.slack_us.unwrap_or(0)) < second
     }
 }
 
 /// A running maximum that can be queried for any moment by binary search.
 #[derive(Clone, Debug, Default)]
-pub struct Highest {
+pub(crate) struct Highest {
     /// Invariant: moments and values never decrease.
     steps: Vec<(Moment, u64)>,
 }

@@ -30,7 +30,7 @@ impl Recorder {
 
     /// Starts a history in real time and sets `run.wall_ms` from the wall clock.
     #[must_use]
-    pub fn begin_now(run: Run) -> Recorder {
+    pub(crate) fn begin_now(run: Run) -> Recorder {
         let start = clock::monotonic();
         let now_us = move || u64::try_from(clock::monotonic().saturating_duration_since(start).as_micros()).unwrap_or(u64::MAX);
         Recorder::begin_at(Run { wall_ms: clock::wall_ms(), ..run }, now_us)

@@ -114,7 +114,7 @@ fn is_fault(what: &Event) -> bool {
 
 /// The connection that an entry belongs to.
 #[must_use]
-pub fn session_of(what: &Event) -> Option<Session> {
+pub(crate) fn session_of(what: &Event) -> Option<Session> {
     match what {
         Event::Hello { session, .. }
         | Event::Welcome { session, .. }
@@ -141,7 +141,7 @@ pub fn session_of(what: &Event) -> Option<Session> {
 
 /// The call that an entry belongs to.
 #[must_use]
-pub fn call_of(what: &Event) -> Option<u64> {
+pub(crate) fn call_of(what: &Event) -> Option<u64> {
     match what {
         Event::Publish(publish) => Some(publish.call),
         Event::Published { call, .. }

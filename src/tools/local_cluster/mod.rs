@@ -12,9 +12,9 @@ mod health;
 #[allow(clippy::module_inception, reason = "the module is named after its main type")]
 mod fleet;
 
-pub use error::FleetError;
+pub(crate) use error::FleetError;
 pub(crate) use fleet::SLOW_NODE;
-pub use fleet::{Fleet, Plan, Progress};
+pub(crate) use fleet::{Fleet, Plan, Progress};
 pub(crate) use health::{RESPONSE_TIMEOUT, is_ready};
 pub(crate) use process::Process;
 pub(crate) use settings::Settings;

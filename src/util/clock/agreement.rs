@@ -9,7 +9,7 @@ pub type Reading = i64;
 
 /// The range in which the local clock is the median. A reading outside it is clamped to the nearer end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Band {
+pub(crate) struct Band {
     earliest: Reading,
     /// Invariant: not below `earliest`.
     latest: Reading,

@@ -8,7 +8,7 @@ use tokio::task::JoinHandle;
 use super::Clocks;
 
 /// Simulates this thread's clocks until it is dropped. Blocking work then runs inline and takes no paused time.
-pub struct SimulatedClocks(());
+pub(crate) struct SimulatedClocks(());
 
 impl SimulatedClocks {
     /// Call this from a test with `start_paused = true`.
@@ -29,7 +29,7 @@ impl Drop for SimulatedClocks {
 /// Advances the runtime's time only while the test's thread runs, so a stall cannot trigger a timeout.
 ///
 /// Use it with real sockets, where plain paused time would skip ahead while bytes are still in flight.
-pub struct SteppedTime(JoinHandle<()>);
+pub(crate) struct SteppedTime(JoinHandle<()>);
 
 impl SteppedTime {
     /// Each millisecond of the runtime's time takes at least `slowdown` real milliseconds, until this is dropped.

@@ -74,14 +74,14 @@ fn check_rejection(rejection: &Rejection) {
 
 /// Checks the input as the body of a single publish and of a bulk publish.
 pub fn publish_body(data: &[u8]) {
-    match Publish::read(data, WINDOW_LENGTH) {
+    match Publish::read(data, WINDOW_LENGTH, &[]) {
         Ok(publish) => {
             check_publish(&publish);
             check_normalized(data, &publish);
         }
         Err(error) => check_error(&error),
     }
-    match BulkPublish::read(data, WINDOW_LENGTH) {
+    match BulkPublish::read(data, WINDOW_LENGTH, &[]) {
         Ok(many) => check_many(many),
         Err(error) => check_error(&error),
     }
@@ -124,7 +124,7 @@ fn check_limits(engagement: &Engagement) {
 /// Checks that sorting the keys and removing whitespace gives the same publish, apart from the payload's text.
 fn check_normalized(data: &[u8], publish: &Publish) {
     let value: Value = serde_json::from_slice(data).expect("an accepted body is JSON");
-    let other = Publish::read(value.to_string().as_bytes(), WINDOW_LENGTH);
+    let other = Publish::read(value.to_string().as_bytes(), WINDOW_LENGTH, &[]);
     match (publish, other) {
         (Publish::Standard(one, _), Ok(Publish::Standard(other, _))) => assert_eq!(one.fingerprint, other.fingerprint),
         (Publish::FireAndForget(one), Ok(Publish::FireAndForget(other))) => assert_eq!((&one.id, one.targets), (&other.id, other.targets)),
@@ -190,10 +190,7 @@ mod tests {
             ("cursor_of_one_shard", Cursor::new(ShardId(0), vec![300]).to_string().into_bytes()),
             ("cursor_of_16_shards", Cursor::new(ShardId(15), (0..16).map(|index| 1 << (4 * index)).collect()).to_string().into_bytes()),
             ("cursor_at_the_end_of_numbers", Cursor::new(ShardId(0), vec![u64::MAX]).to_string().into_bytes()),
-            (
-                "token",
-                crate::protocol::token::mint_hs256(&[8; 32], &UserId::parse("u").unwrap(), None, 4_000_000_000).unwrap().into_bytes(),
-            ),
+            ("token", crate::protocol::token::mint_hs256(&[8; 32], &UserId::parse("u").unwrap(), None, 4_000_000_000).into_bytes()),
             ("jwks", br#"{"keys":[{"kty":"EC","crv":"P-256","kid":"k","x":"AA","y":"AA","alg":"ES256"}]}"#.to_vec()),
         ];
         walk("request_text", samples, request_text);

@@ -17,14 +17,14 @@ use crate::interfaces::peers::PeerResponder;
 use crate::ledger::model::ids::EdgeId;
 use crate::util::clock;
 
-pub const SECRET: &str = "a cluster's secret";
-pub const SOON: Duration = Duration::from_secs(30);
+pub(crate) const SECRET: &str = "a cluster's secret";
+pub(crate) const SOON: Duration = Duration::from_secs(30);
 /// Replaces every timeout that a test is not about. It exceeds [`SOON`], so no such timeout can satisfy a wait.
-pub const LONG: Duration = Duration::from_secs(60);
+pub(crate) const LONG: Duration = Duration::from_secs(60);
 const LONG_MS: u64 = LONG.as_secs() * 1_000;
 
 /// Waits until a condition holds; fails after [`SOON`].
-pub async fn until(what: &str, mut condition: impl FnMut() -> bool) {
+pub(crate) async fn until(what: &str, mut condition: impl FnMut() -> bool) {
     let deadline = clock::monotonic() + SOON;
     while !condition() {
         assert!(clock::monotonic() < deadline, "timed out waiting for {what}");
@@ -57,14 +57,14 @@ pub fn config(node: u64) -> LinkConfig {
 }
 
 /// Settings of a joining node.
-pub fn joiner(secret: &str) -> JoinerConfig {
+pub(crate) fn joiner(secret: &str) -> JoinerConfig {
     let config = JoinerConfig::new(LinkSecret::new(secret), "uuid-g".to_owned(), "newcomer".to_owned());
     JoinerConfig { connect_timeout_ms: LONG_MS, handshake_timeout_ms: LONG_MS, answer_timeout_ms: LONG_MS, ..config }
 }
 
 /// Reserves a loopback port until the test's runtime ends. The port refuses connections while no node listens on it,
 /// and the kernel does not assign it to another test.
-pub fn reserve_port() -> SocketAddr {
+pub(crate) fn reserve_port() -> SocketAddr {
     let socket = TcpSocket::new_v4().unwrap();
     socket.set_reuseaddr(true).unwrap();
     socket.bind(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
@@ -77,7 +77,7 @@ pub fn reserve_port() -> SocketAddr {
 }
 
 /// Lets a timeout of [`LONG`] expire in paused time. Needs a single-threaded runtime.
-pub async fn skip_long_timeout() {
+pub(crate) async fn skip_long_timeout() {
     tokio::time::pause();
     tokio::time::sleep(LONG + Duration::from_secs(1)).await;
     tokio::time::resume();
@@ -90,8 +90,8 @@ pub struct Recorder {
     pub kept: Mutex<Vec<PeerResponder>>,
 }
 
-pub const KEEP: &[u8] = b"keep this question";
-pub const DROP: &[u8] = b"drop this question";
+pub(crate) const KEEP: &[u8] = b"keep this question";
+pub(crate) const DROP: &[u8] = b"drop this question";
 
 impl Serve for Recorder {
     fn told(&self, from: NodeId, body: Bytes) {
@@ -165,20 +165,20 @@ impl Node {
         Node { links, address, raft, session, join, watcher }
     }
 
-    pub fn is_linked_to(&self, node: u64) -> bool {
+    pub(crate) fn is_linked_to(&self, node: u64) -> bool {
         self.links.up().iter().any(|up| up.node == NodeId(node))
     }
 
-    pub async fn until_rejected(&self, rejection: LinkRejection) {
+    pub(crate) async fn until_rejected(&self, rejection: LinkRejection) {
         until(rejection.word(), || self.links.refused_count(rejection) > 0).await;
     }
 
     /// Waits until the watcher has seen exactly these events.
-    pub async fn until_seen(&self, seen: &[LinkEvent]) {
+    pub(crate) async fn until_seen(&self, seen: &[LinkEvent]) {
         until("the link events", || *self.watcher.0.lock().unwrap() == seen).await;
     }
 
-    pub async fn until_linked(&self, node: u64) {
+    pub(crate) async fn until_linked(&self, node: u64) {
         until("a link", || self.is_linked_to(node)).await;
     }
 
@@ -188,11 +188,11 @@ impl Node {
 }
 
 /// Starts nodes 1 and 2 and waits for their link.
-pub async fn pair() -> (Node, Node) {
+pub(crate) async fn pair() -> (Node, Node) {
     linked(config(1), config(2)).await
 }
 
-pub async fn linked(one: LinkConfig, two: LinkConfig) -> (Node, Node) {
+pub(crate) async fn linked(one: LinkConfig, two: LinkConfig) -> (Node, Node) {
     let (one, two) = (Node::start(one), Node::start(two));
     one.links.know(NodeId(2), two.address.to_string());
     two.links.know(NodeId(1), one.address.to_string());
@@ -203,7 +203,7 @@ pub async fn linked(one: LinkConfig, two: LinkConfig) -> (Node, Node) {
 
 /// The handshake parameters of a forged peer.
 #[derive(Clone, Debug)]
-pub struct Forged {
+pub(crate) struct Forged {
     pub cluster_id: &'static str,
     pub node: u64,
     pub uuid: &'static str,

@@ -24,7 +24,7 @@ use crate::http::state::Api;
 
 /// One user's answers.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct AnswerLine<'a> {
+pub(crate) struct AnswerLine<'a> {
     #[schema(value_type = String)]
     pub user: &'a UserId,
     /// The highest completed step.
@@ -40,7 +40,7 @@ pub struct AnswerLine<'a> {
 /// Answers as CSV, with a header row.
 #[derive(ToSchema)]
 #[schema(value_type = String)]
-pub struct AnswerTable(#[expect(dead_code, reason = "only used to generate the schema")] String);
+pub(crate) struct AnswerTable(#[expect(dead_code, reason = "only used to generate the schema")] String);
 
 const COLUMNS: &str = "columns";
 
@@ -60,7 +60,7 @@ const COLUMNS: &str = "columns";
         (status = 404, description = "`not_found`: the campaign does not exist."),
     ),
 )]
-pub async fn answers(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn answers(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let permit = api.limits.feeds.enter()?;
     let id = input::campaign(&request)?;
     let has_questions = match Query::read_some(&request, &[COLUMNS])?.text(COLUMNS) {

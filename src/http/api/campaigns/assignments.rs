@@ -21,7 +21,7 @@ const COLUMNS: [&str; 6] = ["user", "variant", "assigned_at", "shown", "converte
 
 /// One user's assignment.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct AssignmentLine<'a> {
+pub(crate) struct AssignmentLine<'a> {
     pub user: &'a str,
     /// The variant that the user counts under, or `all` if the campaign has no variants.
     pub variant: &'a str,
@@ -36,7 +36,7 @@ pub struct AssignmentLine<'a> {
 /// Assignments as CSV, with a header row.
 #[derive(ToSchema)]
 #[schema(value_type = String)]
-pub struct AssignmentTable(#[expect(dead_code, reason = "only used to generate the schema")] String);
+pub(crate) struct AssignmentTable(#[expect(dead_code, reason = "only used to generate the schema")] String);
 
 /// Export an experiment's assignments
 ///
@@ -51,7 +51,7 @@ pub struct AssignmentTable(#[expect(dead_code, reason = "only used to generate t
         (status = 410, description = "`archived`: the campaign was archived or deleted, which frees its assignments."),
     ),
 )]
-pub async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let permit = api.limits.feeds.enter()?;
     let campaign = experiment::find(&api, &campaigns, &request).await?;
     if !campaign.keeps_user_state() {

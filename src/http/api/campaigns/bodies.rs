@@ -27,7 +27,7 @@ use crate::http::spec::openapi::enums;
 /// A campaign and its progress.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = CampaignAnswer)]
-pub struct CampaignBody {
+pub(crate) struct CampaignBody {
     pub id: String,
     pub name: Option<String>,
     /// The payload's `kind`, such as `survey`.
@@ -105,7 +105,7 @@ pub struct CampaignBody {
 /// A campaign's audience.
 #[derive(Clone, Debug, Serialize)]
 #[serde(untagged)]
-pub enum AudienceBody {
+pub(crate) enum AudienceBody {
     Word(&'static str),
     Tags { tags: BTreeMap<String, BTreeSet<String>> },
     Match { r#match: Box<RawValue> },
@@ -125,7 +125,7 @@ impl From<&Audience> for AudienceBody {
 /// A campaign's trigger, in a form that can be sent back unchanged in a PUT.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = TriggerAnswer)]
-pub struct TriggerBody {
+pub(crate) struct TriggerBody {
     pub event: String,
     #[serde(rename = "match")]
     #[schema(schema_with = enums::condition_option)]
@@ -168,7 +168,7 @@ fn kind_of(engagement: &Engagement) -> Option<String> {
 
 /// A campaign's engagement, in a form that can be sent back unchanged in a PUT.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct CampaignEngagement {
+pub(crate) struct CampaignEngagement {
     #[schema(schema_with = enums::payload)]
     pub payload: Option<Box<RawValue>>,
     pub steps: u8,
@@ -196,7 +196,7 @@ pub struct CampaignEngagement {
 /// `shown` and `steps` are cumulative.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = TotalsAnswer)]
-pub struct TotalsBody {
+pub(crate) struct TotalsBody {
     /// Users added to a `listed` audience.
     pub listed: i64,
     /// Users whose delivery has not been offered yet.
@@ -237,7 +237,7 @@ impl TotalsBody {
 /// All campaigns.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = CampaignsAnswer)]
-pub struct CampaignsBody {
+pub(crate) struct CampaignsBody {
     pub campaigns: Vec<CampaignBody>,
     pub storage: StorageBody,
 }
@@ -245,7 +245,7 @@ pub struct CampaignsBody {
 /// The size of the response store.
 #[derive(Clone, Copy, Debug, Serialize, ToSchema)]
 #[schema(as = StorageAnswer)]
-pub struct StorageBody {
+pub(crate) struct StorageBody {
     /// The size of all responses, on all shards together.
     pub bytes: u64,
     /// The configured limit.

@@ -25,7 +25,7 @@ use crate::http::spec::openapi::{enums, schemas};
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Campaign)]
-pub struct Definition {
+pub(crate) struct Definition {
     /// A display name.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(min_length = 1, max_length = 200, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
@@ -146,7 +146,7 @@ impl From<&CampaignSpec> for Definition {
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = CampaignVariant)]
-pub struct VariantBody {
+pub(crate) struct VariantBody {
     #[schema(min_length = 1, max_length = 64, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
     id: String,
     /// The share of users, relative to the other variants.
@@ -175,7 +175,7 @@ impl From<&Variant> for VariantBody {
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = CampaignGoal)]
-pub struct GoalBody {
+pub(crate) struct GoalBody {
     /// The event's name.
     #[schema(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
     event: String,

@@ -27,7 +27,7 @@ use crate::services::campaigns::Campaigns;
         (status = 404, description = "`not_found`: the campaign or the response does not exist."),
     ),
 )]
-pub async fn delete(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn delete(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let (id, user, query) = (input::campaign(&request)?, input::respondent(&request)?, Query::read(&request, &["window", "dry_run"])?);
     let unknown = || Problem::new(Code::NotFound, "response not found; hint: use the `user` and `window` of a line of /responses");
     let window = query.text("window").map(str::parse).transpose().map_err(|_| unknown())?;

@@ -27,7 +27,7 @@ pub(super) const ONLY_ARM: &str = "all";
 /// The results of a campaign with variants or a goal.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = ExperimentAnswer)]
-pub struct ExperimentBody {
+pub(crate) struct ExperimentBody {
     /// The ID of the control, or else of the first variant.
     pub baseline: String,
     /// Whether the assignments differ from the weights by more than chance explains (chi-squared, p < 0.001).
@@ -44,7 +44,7 @@ pub struct ExperimentBody {
 
 /// The user counts of one variant, and its comparison with the baseline.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct VariantResult {
+pub(crate) struct VariantResult {
     pub id: String,
     pub assigned: u64,
     pub shown: u64,
@@ -75,7 +75,7 @@ pub struct VariantResult {
         (status = 404, description = "`not_found`: the campaign does not exist, or has neither variants nor a goal."),
     ),
 )]
-pub async fn get(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn get(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let campaign = find(&api, &campaigns, &request).await?;
     let (arms, crossed) = try_join(campaigns.arms(&campaign), campaigns.crossed(&campaign)).await?;
     Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(ExperimentBody::new(&campaign, &arms, crossed)))

@@ -24,7 +24,7 @@ const TAGS_MAX: usize = 16;
 /// A campaign's stored revisions.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = RevisionsAnswer)]
-pub struct RevisionsBody {
+pub(crate) struct RevisionsBody {
     /// Newest first.
     pub revisions: Vec<RevisionBody>,
 }
@@ -32,7 +32,7 @@ pub struct RevisionsBody {
 /// The settings that one PUT saved.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = RevisionAnswer)]
-pub struct RevisionBody {
+pub(crate) struct RevisionBody {
     pub revision: u64,
     /// When it was saved. If `by` is `null`, this is when the campaign was created.
     pub at: u64,
@@ -81,7 +81,11 @@ pub(in crate::http::api) fn precondition(request: &HttpRequest) -> Result<Precon
         (status = 404, description = "`not_found`: the campaign does not exist or was deleted."),
     ),
 )]
-pub async fn definition(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn definition(
+    api: web::Data<Api>,
+    campaigns: web::Data<Campaigns>,
+    request: HttpRequest,
+) -> Result<HttpResponse, Problem> {
     let campaign = campaigns.settings(&input::campaign(&request)?).await.map_err(|error| to_problem(&api, error))?;
     if campaign.is_deleted() {
         // A PUT of its definition would create a campaign.

@@ -61,7 +61,7 @@ pub struct Link {
         (status = 409, description = "`campaign_ended`: the campaign has ended or was deleted."),
     ),
 )]
-pub async fn create(
+pub(crate) async fn create(
     api: web::Data<Api>,
     campaigns: web::Data<Campaigns>,
     request: HttpRequest,

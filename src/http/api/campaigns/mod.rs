@@ -15,7 +15,7 @@ mod columns;
 mod included;
 mod spreadsheet;
 mod wording;
-pub mod delete_response;
+pub(crate) mod delete_response;
 mod put_warnings;
 mod edit_warnings;
 mod view_warnings;
@@ -52,13 +52,13 @@ const LIST_FULL: &str = "the rest of the shard's ledger is reserved for deliveri
 /// Results of adding users to a campaign, in request order.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = ListedAnswer)]
-pub struct ListedBody {
+pub(crate) struct ListedBody {
     pub results: Vec<ListedResult>,
 }
 
 /// Result of adding one user to a campaign.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct ListedResult {
+pub(crate) struct ListedResult {
     /// `null` if the user ID is invalid.
     #[schema(value_type = Option<String>)]
     pub user: Option<UserId>,
@@ -126,7 +126,7 @@ async fn read(api: &Api, request: &HttpRequest, payload: web::Payload, size: Siz
         (status = 409, description = "`campaign_ended`: the campaign has ended. `in_use`: it cannot be archived, because the audience of an unfinished campaign names it. `different_engagement`: it has another winner."),
     ),
 )]
-pub async fn patch(
+pub(crate) async fn patch(
     api: web::Data<Api>,
     campaigns: web::Data<Campaigns>,
     request: HttpRequest,
@@ -165,7 +165,7 @@ pub async fn patch(
         (status = 404, description = "`not_found`: the campaign does not exist."),
     ),
 )]
-pub async fn delete(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn delete(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let (_, view) = campaigns.change(&input::campaign(&request)?, Change::TakeBack).await.map_err(|error| to_problem(&api, error))?;
     respond(&campaigns, &request, view).await
 }
@@ -179,7 +179,7 @@ pub async fn delete(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reques
         (status = 404, description = "`not_found`: the campaign does not exist."),
     ),
 )]
-pub async fn get(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn get(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let view = campaigns.get(&input::campaign(&request)?).await.map_err(|error| to_problem(&api, error))?;
     let (held_count, storage) = try_join(campaigns.held_by_cap(&view), campaigns.storage()).await?;
     Ok(HttpResponse::Ok().json(CampaignBody { held_by_cap: (held_count > 0).then_some(held_count), ..CampaignBody::new(view, &storage) }))
@@ -191,7 +191,7 @@ pub async fn get(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: 
     params(("archived" = Option<bool>, Query, description = "`false` leaves out archived campaigns, and `true` returns only those.")),
     responses((status = 200, description = "All campaigns, newest first, without their engagements.", body = CampaignsBody)),
 )]
-pub async fn list(campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn list(campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let scope = match input::Query::read_some(&request, &["archived"])?.text("archived") {
         None => CatalogScope::All,
         Some("false") => CatalogScope::Unarchived,
@@ -215,7 +215,7 @@ pub async fn list(campaigns: web::Data<Campaigns>, request: HttpRequest) -> Resu
         (status = 409, description = "`campaign_ended`: the campaign has ended."),
     ),
 )]
-pub async fn users(
+pub(crate) async fn users(
     api: web::Data<Api>,
     campaigns: web::Data<Campaigns>,
     request: HttpRequest,

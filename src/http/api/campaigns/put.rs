@@ -55,7 +55,7 @@ pub async fn put(
 ) -> Result<HttpResponse, Problem> {
     let (id, run, precondition) = (input::campaign(&request)?, Run::read(&request)?, precondition(&request)?);
     let body = read(&api, &request, payload, Size::One).await?;
-    let (mut spec, faults) = campaign::read_with_schemes(&body, &id, &api.link_schemes)?;
+    let (mut spec, faults) = campaign::read(&body, &id, &api.link_schemes)?;
     let before = match campaigns.get(&id).await {
         Err(CampaignError::NotFound) => None,
         before => Some(before.map_err(|error| to_problem(&api, error))?),
@@ -109,7 +109,7 @@ pub async fn put(
         (status = 412, description = "`precondition_failed`: the campaign has changed since `If-Match`."),
     ),
 )]
-pub async fn launch(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn launch(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let (id, precondition) = (input::campaign(&request)?, precondition(&request)?);
     let view = campaigns.launch(&id, &author(&request), &precondition).await.map_err(|error| to_problem(&api, error))?;
     Ok(HttpResponse::Ok().insert_header(entity_tag(&view.campaign)).json(CampaignBody::new(view, &campaigns.storage().await?)))

@@ -47,7 +47,7 @@ const CURSOR_HEADER: &str = "engage-cursor";
 
 /// One user's answers in one delivery of a campaign.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct ResponseLine {
+pub(crate) struct ResponseLine {
     #[schema(value_type = String)]
     pub user: UserId,
     /// The delivery's window. Each round has its own.
@@ -189,7 +189,7 @@ pub(crate) fn empty_object() -> Box<RawValue> {
         (status = 404, description = "`not_found`: the campaign does not exist."),
     ),
 )]
-pub async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let permit = api.limits.feeds.enter()?;
     let query = Query::read(&request, &["from", "to", "match", "limit", "after", "changed_since", "columns", "include"])?;
     let include = Column::read(&query)?;

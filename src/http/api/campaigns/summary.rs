@@ -29,7 +29,7 @@ const BY_MAX_BYTES: usize = 1_024;
 /// The counts and scores of a campaign's responses.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = SummaryAnswer)]
-pub struct SummaryBody {
+pub(crate) struct SummaryBody {
     /// Sorted by period, then by value. Periods without responses are omitted. Without `interval` and `by`, there is
     /// exactly one group.
     pub groups: Vec<SummaryGroup>,
@@ -49,7 +49,7 @@ pub struct SummaryBody {
 
 /// The responses of one period and attribute value.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct SummaryGroup {
+pub(crate) struct SummaryGroup {
     /// The period in UTC: `2027-01-15`, `2027-W03` (an ISO week), `2027-01` or `2027-Q1`. `null` without `interval`.
     pub period: Option<String>,
     /// The attribute's value. `null` without `by`, and for responses without the attribute. A response whose attribute
@@ -68,7 +68,7 @@ pub struct SummaryGroup {
 
 /// The responses that a tour has stored with `record_stops`.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct TourSummary {
+pub(crate) struct TourSummary {
     /// Number of responses that these counts cover.
     pub users: u64,
     pub completed: u64,
@@ -79,7 +79,7 @@ pub struct TourSummary {
 
 /// What happened at one stop of a tour.
 #[derive(Clone, Copy, Debug, Serialize, ToSchema)]
-pub struct StopSummary {
+pub(crate) struct StopSummary {
     /// Users who saw the stop, at its target if it has one.
     pub seen: u64,
     /// Users for whom the target did not appear.
@@ -94,7 +94,7 @@ pub struct StopSummary {
 
 /// The answers to one question.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct QuestionSummary {
+pub(crate) struct QuestionSummary {
     /// Number of valid answers. For an `info` page, the number of clicks on its link or, without a link, on its button.
     /// For an item of a checklist, the number of ticks.
     pub count: u64,
@@ -116,7 +116,7 @@ pub struct QuestionSummary {
 
 /// How many users skipped a question or stopped at it.
 #[derive(Clone, Copy, Debug, Serialize, ToSchema)]
-pub struct QuestionProgress {
+pub(crate) struct QuestionProgress {
     pub skipped: u64,
     /// Deliveries that settled unfinished at this question.
     pub left: u64,

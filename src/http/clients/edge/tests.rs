@@ -82,7 +82,7 @@ fn accepting_node() -> Node {
 }
 
 fn token(for_s: u64) -> String {
-    mint_hs256(SECRET, &user("u1"), None, clock::wall_ms() / 1000 + for_s).unwrap()
+    mint_hs256(SECRET, &user("u1"), None, clock::wall_ms() / 1000 + for_s)
 }
 
 impl Node {
@@ -239,9 +239,9 @@ async fn fragmented_message_is_reassembled() {
 async fn first_message_must_be_valid_hello() {
     let impatient = node(FakeLedger::accepting_all(), Limits { hello_timeout_ms: 300, ..Limits::default() });
     let node = accepting_node();
-    let other_device = mint_hs256(SECRET, &user("u1"), Some(&DeviceId::parse("d2").unwrap()), clock::wall_ms() / 1000 + 60).unwrap();
-    let other_key = mint_hs256(b"another secret of the same length", &user("u1"), None, clock::wall_ms() / 1000 + 60).unwrap();
-    let expired = mint_hs256(SECRET, &user("u1"), None, 1_000).unwrap();
+    let other_device = mint_hs256(SECRET, &user("u1"), Some(&DeviceId::parse("d2").unwrap()), clock::wall_ms() / 1000 + 60);
+    let other_key = mint_hs256(b"another secret of the same length", &user("u1"), None, clock::wall_ms() / 1000 + 60);
+    let expired = mint_hs256(SECRET, &user("u1"), None, 1_000);
     let cases = [
         (json!({"type": "ping"}), "bad_message", 4400),
         (json!({"type": "dance"}), "bad_message", 4400),
@@ -303,7 +303,7 @@ async fn connection_closes_unless_token_is_renewed() {
     assert_eq!((last["code"].as_str().unwrap(), closed), ("token_expired", 4401));
     send(&mut renewed, &json!({"type": "ping"})).await;
     assert_eq!(receive(&mut renewed).await["type"], "pong");
-    let foreign = mint_hs256(SECRET, &user("u2"), None, clock::wall_ms() / 1000 + 60).unwrap();
+    let foreign = mint_hs256(SECRET, &user("u2"), None, clock::wall_ms() / 1000 + 60);
     send(&mut renewed, &json!({"type": "token", "token": foreign})).await;
     assert_eq!(end(&mut renewed).await.1, 4403);
 }

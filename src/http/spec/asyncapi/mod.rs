@@ -1,8 +1,8 @@
 //! The AsyncAPI 3.0 document of the client protocol: its three channels, all messages and the close codes.
 //! `tests/browser/asyncapi.test.mjs` checks it against running nodes.
 
-pub mod schemas;
-pub mod codes;
+pub(crate) mod schemas;
+pub(crate) mod codes;
 
 use std::sync::OnceLock;
 

@@ -20,7 +20,7 @@ pub(super) fn reference(name: &str) -> Value {
 }
 
 /// All schemas, by name.
-pub fn all() -> Map<String, Value> {
+pub(crate) fn all() -> Map<String, Value> {
     let mut all: Map<String, Value> =
         from_client().into_iter().chain(from_server()).chain(parts()).map(|(name, schema)| (name.to_owned(), schema)).collect();
     all.extend(enums::of_messages().into_iter().map(|(name, values)| (name.to_owned(), json!(values))));
@@ -30,7 +30,7 @@ pub fn all() -> Map<String, Value> {
 }
 
 /// Schemas of the client messages, in documentation order.
-pub fn from_client() -> Vec<(&'static str, Value)> {
+pub(crate) fn from_client() -> Vec<(&'static str, Value)> {
     vec![
         ("Hello", hello()),
         ("Ack", message("ack", &["id", "window", "step"], ack_fields(ack_step()))),
@@ -54,7 +54,7 @@ pub fn from_client() -> Vec<(&'static str, Value)> {
 }
 
 /// Schemas of the server messages, in documentation order.
-pub fn from_server() -> Vec<(&'static str, Value)> {
+pub(crate) fn from_server() -> Vec<(&'static str, Value)> {
     let window = || reference("Window");
     vec![
         ("Welcome", welcome()),

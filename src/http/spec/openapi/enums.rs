@@ -31,10 +31,10 @@ const STATES: [State; 9] = [
 ];
 
 /// Pattern for IDs. JSON Schema cannot express that the length limit is in bytes.
-pub const ID_PATTERN: &str = r"^[^\u0000-\u001f\u007f-\u009f]+$";
+pub(crate) const ID_PATTERN: &str = r"^[^\u0000-\u001f\u007f-\u009f]+$";
 
 /// Returns the enums that client messages also use, by name.
-pub fn of_messages() -> Vec<(&'static str, Object)> {
+pub(crate) fn of_messages() -> Vec<(&'static str, Object)> {
     vec![
         ("State", one_of("The state of a delivery.", &STATES)),
         ("Scope", one_of("Whether an engagement is delivered once per user or once per device.", &[Scope::User, Scope::Device])),
@@ -50,7 +50,7 @@ pub fn of_messages() -> Vec<(&'static str, Object)> {
 }
 
 /// Returns the enums and maps that only the HTTP API uses, by name.
-pub fn of_api() -> Vec<(&'static str, Object)> {
+pub(crate) fn of_api() -> Vec<(&'static str, Object)> {
     let published = ["queued", "duplicate", "updated", "sent"];
     let of_item: Vec<&str> = published.into_iter().chain(["error"]).collect();
     vec![
@@ -120,37 +120,37 @@ fn or_null(name: &str, about: &str) -> OneOfBuilder {
 }
 
 /// Schema of a user or engagement ID.
-pub fn id() -> Object {
+pub(crate) fn id() -> Object {
     ObjectBuilder::new().schema_type(Type::String).min_length(Some(1)).max_length(Some(128)).pattern(Some(ID_PATTERN)).build()
 }
 
 /// Schema of a campaign's engagement.
-pub fn campaign_engagement() -> Ref {
+pub(crate) fn campaign_engagement() -> Ref {
     Ref::from_schema_name("EngagementOfCampaign")
 }
 
 /// Schema of the reason why a delivery is held back.
-pub fn waits_for() -> Ref {
+pub(crate) fn waits_for() -> Ref {
     Ref::from_schema_name("WaitsFor")
 }
 
 /// Schema of a campaign's state.
-pub fn campaign_state() -> Ref {
+pub(crate) fn campaign_state() -> Ref {
     Ref::from_schema_name("CampaignState")
 }
 
 /// Schema of the result of adding a user to a campaign.
-pub fn listed_status() -> Ref {
+pub(crate) fn listed_status() -> Ref {
     Ref::from_schema_name("ListedStatus")
 }
 
 /// Schema of `settle_on` in a response.
-pub fn settle_on() -> Ref {
+pub(crate) fn settle_on() -> Ref {
     Ref::from_schema_name("SettleOn")
 }
 
 /// Schema of a campaign's audience.
-pub fn audience() -> OneOfBuilder {
+pub(crate) fn audience() -> OneOfBuilder {
     let variants = Ref::from_schema_name("AudienceWord");
     // Tag values have the same types as in tokens. A single value does not need an array.
     let values = OneOfBuilder::new().item(scalar()).item(ArrayBuilder::new().items(scalar()).min_items(Some(1)));
@@ -162,17 +162,17 @@ pub fn audience() -> OneOfBuilder {
 }
 
 /// Schema of a campaign's `on_request`.
-pub fn on_request() -> OneOfBuilder {
+pub(crate) fn on_request() -> OneOfBuilder {
     or_null("OnRequest", "Lets users open the campaign themselves. After a completion, only `repeat` opens it again.")
 }
 
 /// Schema of an optional condition.
-pub fn condition_option() -> OneOfBuilder {
+pub(crate) fn condition_option() -> OneOfBuilder {
     or_null("Condition", "A test of the event's properties.")
 }
 
 /// Schema of an engagement's optional condition on devices.
-pub fn show_on_option() -> OneOfBuilder {
+pub(crate) fn show_on_option() -> OneOfBuilder {
     or_null(
         "Condition",
         "A test of the `context` in a device's hello, up to 1 KiB. Only matching devices are offered the engagement. A campaign whose payload is a tour defaults to `{\"platform\":\"web\"}`.",
@@ -180,12 +180,12 @@ pub fn show_on_option() -> OneOfBuilder {
 }
 
 /// Schema of the reason why a campaign is or is not shown.
-pub fn explain_reason() -> Ref {
+pub(crate) fn explain_reason() -> Ref {
     Ref::from_schema_name("ExplainReason")
 }
 
 /// Schema of a variant's verdict.
-pub fn verdict() -> Ref {
+pub(crate) fn verdict() -> Ref {
     Ref::from_schema_name("Verdict")
 }
 
@@ -196,17 +196,17 @@ pub fn attributes() -> Object {
 }
 
 /// Schema of a user's stored attributes.
-pub fn stored_attributes() -> Object {
+pub(crate) fn stored_attributes() -> Object {
     values_by_name("The user's stored attributes.", OneOfBuilder::new())
 }
 
 /// Schema of the types that an attribute has.
-pub fn value_types() -> Array {
+pub(crate) fn value_types() -> Array {
     ArrayBuilder::new().items(Ref::from_schema_name("ValueType")).description(Some("A token tag is a string or a list.")).build()
 }
 
 /// Schema of an attribute's common values.
-pub fn shared_values() -> Array {
+pub(crate) fn shared_values() -> Array {
     let about = "The values and list elements that at least five sampled users share, most common first.";
     ArrayBuilder::new().items(scalar()).description(Some(about)).build()
 }
@@ -231,52 +231,52 @@ fn condition() -> Object {
 }
 
 /// Schema of a delivery's state.
-pub fn state() -> Ref {
+pub(crate) fn state() -> Ref {
     Ref::from_schema_name("State")
 }
 
 /// Schema of a node's state.
-pub fn node_state() -> Ref {
+pub(crate) fn node_state() -> Ref {
     Ref::from_schema_name("NodeState")
 }
 
 /// Schema of a cluster's health state.
-pub fn health_state() -> Ref {
+pub(crate) fn health_state() -> Ref {
     Ref::from_schema_name("HealthState")
 }
 
 /// Schema of the reason why a delivery ended. `null` unless it ended without a user action.
-pub fn reason() -> OneOfBuilder {
+pub(crate) fn reason() -> OneOfBuilder {
     or_null("Reason", "")
 }
 
 /// Schema of `scope` in a response.
-pub fn scope() -> Ref {
+pub(crate) fn scope() -> Ref {
     Ref::from_schema_name("Scope")
 }
 
 /// Schema of `targets` in a response.
-pub fn targets() -> Ref {
+pub(crate) fn targets() -> Ref {
     Ref::from_schema_name("Targets")
 }
 
 /// Schema of `scope` in a publish.
-pub fn scope_option() -> OneOfBuilder {
+pub(crate) fn scope_option() -> OneOfBuilder {
     or_null("Scope", "Deliver once per user or once per device. Defaults to `user`.")
 }
 
 /// Schema of `targets` in a publish.
-pub fn targets_option() -> OneOfBuilder {
+pub(crate) fn targets_option() -> OneOfBuilder {
     or_null("Targets", "Offer to one device at a time or to all connected devices. Defaults to `active`.")
 }
 
 /// Schema of `settle_on` in a publish.
-pub fn settle_on_option() -> OneOfBuilder {
+pub(crate) fn settle_on_option() -> OneOfBuilder {
     or_null("SettleOn", "The ack that settles the delivery. Defaults to `shown` for one step and to `completed` for several.")
 }
 
 /// Schema of `mode` in a publish.
-pub fn mode_option() -> OneOfBuilder {
+pub(crate) fn mode_option() -> OneOfBuilder {
     or_null("Mode", "Defaults to `standard`. `fire_and_forget` accepts only `id`, `payload` and `targets`.")
 }
 
@@ -291,17 +291,17 @@ pub fn outcomes() -> Array {
 }
 
 /// Schema of a webhook's optional condition.
-pub fn answers_condition_option() -> OneOfBuilder {
+pub(crate) fn answers_condition_option() -> OneOfBuilder {
     or_null("Condition", "A test of `answer.<question>`, up to 4 KiB. Outcomes without answers never match.")
 }
 
 /// Schema of a publish status.
-pub fn publish_status() -> Ref {
+pub(crate) fn publish_status() -> Ref {
     Ref::from_schema_name("PublishStatus")
 }
 
 /// Schema of a bulk item's status.
-pub fn item_status() -> Ref {
+pub(crate) fn item_status() -> Ref {
     Ref::from_schema_name("ItemStatus")
 }
 
@@ -311,32 +311,32 @@ pub fn health() -> Ref {
 }
 
 /// Schema of any JSON value.
-pub fn any_json() -> Object {
+pub(crate) fn any_json() -> Object {
     ObjectBuilder::new().schema_type(SchemaType::AnyValue).build()
 }
 
 /// Schema of an engagement's payload.
-pub fn payload() -> Object {
+pub(crate) fn payload() -> Object {
     let about = "Any JSON value, up to 16 KiB. Devices receive it unchanged, unless a campaign has `personalize`.";
     ObjectBuilder::new().schema_type(SchemaType::AnyValue).description(Some(about)).build()
 }
 
 /// Schema of a string that contains JSON.
-pub fn json_text() -> Object {
+pub(crate) fn json_text() -> Object {
     ObjectBuilder::new().schema_type(Type::String).content_media_type("application/json").build()
 }
 
 /// Schema of a device ID.
-pub fn device_id() -> Object {
+pub(crate) fn device_id() -> Object {
     ObjectBuilder::new().schema_type(Type::String).min_length(Some(1)).max_length(Some(64)).pattern(Some(ID_PATTERN)).build()
 }
 
 /// Schema of an error code.
-pub fn code() -> Ref {
+pub(crate) fn code() -> Ref {
     Ref::from_schema_name("Code")
 }
 
 /// Schema of a rejected item's error code.
-pub fn code_option() -> OneOfBuilder {
+pub(crate) fn code_option() -> OneOfBuilder {
     or_null("Code", "For `error`: the stable error code, as in a problem document.")
 }

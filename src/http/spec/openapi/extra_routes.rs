@@ -31,11 +31,11 @@ pub fn stream() {}
     request_body(content = ref("#/components/schemas/Post")),
     responses((status = 200, description = "The responses to the messages, in order.", body = ref("#/components/schemas/Answers"))),
 )]
-pub fn messages() {}
+pub(crate) fn messages() {}
 
 /// Check liveness
 #[utoipa::path(get, path = "/healthz", tag = "node", operation_id = "healthz", responses((status = 200, description = "The process is running.", body = schemas::Health)))]
-pub fn healthz() {}
+pub(crate) fn healthz() {}
 
 /// Check readiness
 #[utoipa::path(
@@ -50,7 +50,7 @@ pub fn healthz() {}
         (status = 503, description = "The node has not joined, is missing replicas, does not know the shard leaders, or is draining."),
     ),
 )]
-pub fn readyz() {}
+pub(crate) fn readyz() {}
 
 /// Get Prometheus metrics
 ///
@@ -59,7 +59,7 @@ pub fn readyz() {}
     get, path = "/metrics", tag = "node", operation_id = "metrics",
     responses((status = 200, description = "Metrics in the Prometheus text format.", body = String, content_type = "text/plain")),
 )]
-pub fn metrics() {}
+pub(crate) fn metrics() {}
 
 /// Open the console
 ///
@@ -68,7 +68,7 @@ pub fn metrics() {}
     get, path = "/console", tag = "node", operation_id = "console",
     responses((status = 200, description = "The console page. Its assets are under `/console/`.", body = String, content_type = "text/html")),
 )]
-pub fn console() {}
+pub(crate) fn console() {}
 
 /// Get the built-in views
 ///
@@ -78,7 +78,7 @@ pub fn console() {}
     get, path = "/engage-ui.js", tag = "node", operation_id = "views",
     responses((status = 200, description = "The module. Pages of any origin may load it.", body = String, content_type = "text/javascript")),
 )]
-pub fn views() {}
+pub(crate) fn views() {}
 
 /// Get the element picker's script
 ///
@@ -87,14 +87,14 @@ pub fn views() {}
     get, path = "/engage-picker.js", tag = "node", operation_id = "pickerScript",
     responses((status = 200, description = "The module. Pages of any origin may load it.", body = String, content_type = "text/javascript")),
 )]
-pub fn picker_script() {}
+pub(crate) fn picker_script() {}
 
 /// Get the payload schema of the built-in views
 #[utoipa::path(
     get, path = "/schemas/engagement.json", tag = "node", operation_id = "engagementSchema",
     responses((status = 200, description = "JSON Schema 2020-12.", content_type = "application/json", body = Object)),
 )]
-pub fn engagement_schema() {}
+pub(crate) fn engagement_schema() {}
 
 /// Get this OpenAPI document
 #[utoipa::path(
@@ -108,4 +108,4 @@ pub fn openapi() {}
     get, path = "/asyncapi.json", tag = "node", operation_id = "asyncapi",
     responses((status = 200, description = "AsyncAPI 3.0.", content_type = "application/json", body = Object)),
 )]
-pub fn asyncapi() {}
+pub(crate) fn asyncapi() {}

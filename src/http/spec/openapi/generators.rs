@@ -9,7 +9,7 @@ use utoipa::PartialSchema as _;
 use super::{enums, schemas as described};
 
 /// Extension for the schema of each item in a streamed body. OpenAPI 3.2 has `itemSchema`, but 3.1 has no equivalent.
-pub const ITEM_SCHEMA: &str = "x-item-schema";
+pub(crate) const ITEM_SCHEMA: &str = "x-item-schema";
 
 /// Streamed media types and their string formats. Generated clients pass a body through unparsed if it is declared as
 /// text, or as binary for a media type that they do not know.

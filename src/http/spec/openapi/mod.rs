@@ -1,8 +1,8 @@
 //! The OpenAPI 3.1 document: every route with its requests, responses and errors. It is generated from the handlers and
 //! response types, and a test checks it against the route table.
 
-pub mod enums;
-pub mod schemas;
+pub(crate) mod enums;
+pub(crate) mod schemas;
 mod extra_routes;
 mod generators;
 mod operations;
@@ -216,7 +216,7 @@ fn build_document() -> Value {
 }
 
 /// Returns the method, route and status of every documented response.
-pub fn answers() -> Vec<(&'static str, String, String)> {
+pub(crate) fn answers() -> Vec<(&'static str, String, String)> {
     let paths = describe_api().paths.paths;
     let methods = paths.into_iter().flat_map(|(path, item)| {
         let methods = [("GET", item.get), ("POST", item.post), ("PUT", item.put), ("PATCH", item.patch), ("DELETE", item.delete)];

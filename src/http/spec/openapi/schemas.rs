@@ -91,7 +91,7 @@ pub struct Trigger {
 /// Something that a user did.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct UserEvent {
+pub(crate) struct UserEvent {
     /// The event's name.
     #[schema(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
     event: String,
@@ -108,7 +108,7 @@ pub struct UserEvent {
 /// The users to count, as in a campaign.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct EstimateRequest {
+pub(crate) struct EstimateRequest {
     #[schema(schema_with = enums::audience)]
     audience: String,
     /// The share of the audience, with up to two decimals.
@@ -119,7 +119,7 @@ pub struct EstimateRequest {
 /// The users to list, with an audience as in a campaign.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct AudienceUsersRequest {
+pub(crate) struct AudienceUsersRequest {
     #[schema(schema_with = enums::audience)]
     audience: String,
     /// Defaults to 20.
@@ -132,7 +132,7 @@ pub struct AudienceUsersRequest {
 /// The users to look up.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct LookupRequest {
+pub(crate) struct LookupRequest {
     by: LookupKey,
     /// User IDs or email addresses, of at most 320 bytes each.
     #[schema(max_items = 10_000)]
@@ -152,7 +152,7 @@ enum LookupKey {
 /// The user who receives a test.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct CampaignTest {
+pub(crate) struct CampaignTest {
     #[schema(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
     user: String,
     /// The variant to show. A test does not assign it to the user.
@@ -164,7 +164,7 @@ pub struct CampaignTest {
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Goals)]
-pub struct Quotas {
+pub(crate) struct Quotas {
     #[schema(minimum = 1)]
     offered: Option<i64>,
     #[schema(minimum = 1)]
@@ -178,7 +178,7 @@ pub struct Quotas {
 /// A change to a campaign's state. Give exactly one field.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct CampaignPause {
+pub(crate) struct CampaignPause {
     /// `true` pauses the campaign, and `false` resumes it.
     paused: Option<bool>,
     /// Must be `true`. Ends the campaign permanently and keeps its results.
@@ -193,7 +193,7 @@ pub struct CampaignPause {
 /// Users to add to a campaign.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct CampaignUsers {
+pub(crate) struct CampaignUsers {
     #[schema(max_items = 10_000)]
     users: Vec<String>,
 }
@@ -224,7 +224,7 @@ enum FinishedItem {
 /// The users who get a link.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct CampaignLinks {
+pub(crate) struct CampaignLinks {
     #[schema(max_items = 10_000)]
     users: Vec<String>,
     /// How long the links are valid, from `1s` to `90d`. Defaults to `30d`.
@@ -254,7 +254,7 @@ pub struct Merge {
 /// Path parameters of a campaign route.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Path)]
-pub struct CampaignPath {
+pub(crate) struct CampaignPath {
     /// Campaign ID, which is also the engagement ID of its deliveries. 1 to 128 bytes of UTF-8, percent-encoded.
     #[param(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
     id: String,
@@ -263,7 +263,7 @@ pub struct CampaignPath {
 /// Query parameters of the answer export.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Query)]
-pub struct AnswersQuery {
+pub(crate) struct AnswersQuery {
     /// CSV layout. `questions` adds one column per survey question, followed by all answers as JSON. Defaults to
     /// `fields`.
     #[param(pattern = "^(fields|questions)$")]
@@ -273,7 +273,7 @@ pub struct AnswersQuery {
 /// Query parameters that select responses by the time of their last answer.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Query)]
-pub struct TimeRangeQuery {
+pub(crate) struct TimeRangeQuery {
     /// Include only responses whose `at` is this time or later, in milliseconds since the Unix epoch. Must not be after
     /// `to`. A value that looks like seconds or a date is rejected.
     #[param(minimum = 0, maximum = 9_007_199_254_740_991_i64)]
@@ -291,7 +291,7 @@ pub struct TimeRangeQuery {
 /// Query parameters that group a summary.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Query)]
-pub struct SummaryQuery {
+pub(crate) struct SummaryQuery {
     /// Group by `day`, ISO `week`, `month` or `quarter`, in UTC.
     #[param(pattern = "^(day|week|month|quarter)$")]
     interval: Option<String>,
@@ -311,12 +311,12 @@ pub struct SummaryQuery {
 /// `false`. If any revision has `record_page`, the last column is `$page`.
 #[derive(ToSchema)]
 #[schema(value_type = String)]
-pub struct ResponseTable(String);
+pub(crate) struct ResponseTable(String);
 
 /// One engagement for up to 10,000 users, or up to 10,000 separate items.
 #[derive(Deserialize, ToSchema)]
 #[serde(untagged)]
-pub enum PublishMany {
+pub(crate) enum PublishMany {
     Users(PublishToUsers),
     Items(PublishItems),
 }
@@ -324,7 +324,7 @@ pub enum PublishMany {
 /// The same engagement for each listed user.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct PublishToUsers {
+pub(crate) struct PublishToUsers {
     #[schema(max_items = 10_000)]
     users: Vec<String>,
     engagement: Box<Publish>,
@@ -333,7 +333,7 @@ pub struct PublishToUsers {
 /// Separate items, each with one engagement for one user.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct PublishItems {
+pub(crate) struct PublishItems {
     #[schema(max_items = 10_000)]
     items: Vec<Item>,
 }
@@ -351,7 +351,7 @@ pub struct Item {
 /// Result of one item of a bulk publish: the result or error that a single publish would have had. Fields that do not
 /// apply to the status are omitted.
 #[derive(ToSchema)]
-pub struct ItemResult {
+pub(crate) struct ItemResult {
     /// `null` if the item's user ID is invalid.
     #[schema(required = true)]
     user: Option<String>,
@@ -384,7 +384,7 @@ pub struct ItemResult {
 /// Path parameters of a user route.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Path)]
-pub struct UserPath {
+pub(crate) struct UserPath {
     /// User ID: 1 to 128 bytes of UTF-8, percent-encoded.
     #[param(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
     user: String,
@@ -393,7 +393,7 @@ pub struct UserPath {
 /// Path parameters of an engagement route.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Path)]
-pub struct EngagementPath {
+pub(crate) struct EngagementPath {
     /// User ID: 1 to 128 bytes of UTF-8, percent-encoded.
     #[param(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
     user: String,
@@ -405,7 +405,7 @@ pub struct EngagementPath {
 /// Path parameters of a reader route.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Path)]
-pub struct ReaderPath {
+pub(crate) struct ReaderPath {
     /// Reader name: 1 to 64 bytes of UTF-8 without a slash, percent-encoded.
     #[param(min_length = 1, max_length = 64, pattern = r"^[^\u0000-\u001f\u007f-\u009f/]+$")]
     name: String,
@@ -414,7 +414,7 @@ pub struct ReaderPath {
 /// Path parameters of a webhook route.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Path)]
-pub struct WebhookPath {
+pub(crate) struct WebhookPath {
     /// Webhook name: 1 to 56 bytes of UTF-8, percent-encoded.
     #[param(min_length = 1, max_length = 56, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
     name: String,
@@ -423,7 +423,7 @@ pub struct WebhookPath {
 /// A reader's position in the outcome feed.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct ReadTo {
+pub(crate) struct ReadTo {
     /// Cursor of the last outcome that the reader has processed.
     #[schema(pattern = "^[0-9]+-[0-9]+[.][A-Za-z0-9_-]+$")]
     cursor: String,
@@ -432,7 +432,7 @@ pub struct ReadTo {
 /// The cursor after which a webhook resends outcomes.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct ReplayFrom {
+pub(crate) struct ReplayFrom {
     #[schema(pattern = "^[0-9]+-[0-9]+[.][A-Za-z0-9_-]+$")]
     after: String,
 }
@@ -440,7 +440,7 @@ pub struct ReplayFrom {
 /// Webhook settings.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Webhook {
+pub(crate) struct Webhook {
     /// Must use HTTPS. HTTP is allowed only for loopback addresses, and only if the node itself listens on loopback.
     /// To keep a Slack or Teams URL, send its masked form.
     #[schema(max_length = 2048, examples("https://app.example/hooks/engage"))]
@@ -472,12 +472,12 @@ pub struct Webhook {
 /// apostrophe.
 #[derive(ToSchema)]
 #[schema(value_type = String)]
-pub struct OutcomeTable(String);
+pub(crate) struct OutcomeTable(String);
 
 /// Path parameters of a node route.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Path)]
-pub struct NodePath {
+pub(crate) struct NodePath {
     /// Node name: 1 to 64 letters, digits, dots, hyphens or underscores.
     #[param(min_length = 1, max_length = 64, pattern = r"^[A-Za-z0-9._-]+$")]
     name: String,
@@ -486,7 +486,7 @@ pub struct NodePath {
 /// Query parameters of a membership change.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Query)]
-pub struct WarningsOnly {
+pub(crate) struct WarningsOnly {
     /// If `true`, returns the warnings and changes nothing. It does not check whether the change would be accepted.
     dry_run: Option<bool>,
 }
@@ -494,7 +494,7 @@ pub struct WarningsOnly {
 /// Binary data.
 #[derive(ToSchema)]
 #[schema(value_type = String, format = Binary)]
-pub struct Octets(Vec<u8>);
+pub(crate) struct Octets(Vec<u8>);
 
 /// An error (RFC 9457).
 #[derive(ToSchema)]
@@ -533,7 +533,7 @@ pub struct Problem {
 
 /// Result of a health check.
 #[derive(ToSchema)]
-pub struct Health {
+pub(crate) struct Health {
     #[schema(schema_with = enums::health, required = true)]
     status: String,
 }
@@ -548,7 +548,7 @@ pub struct ClientEvent {
 
 /// A server-sent event in the outcome feed.
 #[derive(ToSchema)]
-pub struct OutcomeEvent {
+pub(crate) struct OutcomeEvent {
     /// The cursor of the outcome, for `Last-Event-ID`.
     id: Option<String>,
     /// `error` if the feed ends with an error. `data` is then a problem document.

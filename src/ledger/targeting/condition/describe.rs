@@ -18,7 +18,7 @@ enum Required {
 impl Condition {
     /// Returns a sentence that explains why the inputs do not match, or `None` if they do.
     #[must_use]
-    pub fn mismatch(&self, inputs: &Inputs) -> Option<String> {
+    pub(crate) fn mismatch(&self, inputs: &Inputs) -> Option<String> {
         if self.matches(inputs) {
             return None;
         }

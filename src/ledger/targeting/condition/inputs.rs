@@ -178,7 +178,7 @@ impl Input {
     }
 
     /// Returns the meaning of each element of a list, or of the single value.
-    pub fn meanings(&self) -> &[Meaning] {
+    pub(crate) fn meanings(&self) -> &[Meaning] {
         match &self.value {
             Value::One(value) => std::slice::from_ref(self.meaning.get_or_init(|| Meaning::of(value))),
             Value::List(items) => self.list_meanings.get_or_init(|| items.iter().map(Meaning::of).collect()),
@@ -186,12 +186,12 @@ impl Input {
     }
 
     /// Replaces [`Input::lowercase`] for the values of a response, and shares its cache.
-    pub fn folded(&self) -> &[String] {
+    pub(crate) fn folded(&self) -> &[String] {
         self.lowercase.get_or_init(|| self.value.items().iter().map(|item| formats::fold_case(&as_text(item))).collect())
     }
 
     /// Returns each element of a list, or the single value, as text in ASCII lower case.
-    pub fn lowercase(&self) -> &[String] {
+    pub(crate) fn lowercase(&self) -> &[String] {
         self.lowercase.get_or_init(|| self.value.items().iter().map(|item| as_text(item).to_ascii_lowercase()).collect())
     }
 }

@@ -73,21 +73,21 @@ impl Operand {
     }
 
     /// Returns whether the operand is text without another meaning, so that only the same text equals it.
-    pub fn is_plain_text(&self) -> bool {
+    pub(crate) fn is_plain_text(&self) -> bool {
         self.meaning == Meaning::Text
     }
 
-    pub fn equals(&self, value: &Scalar, meaning: Meaning) -> bool {
+    pub(crate) fn equals(&self, value: &Scalar, meaning: Meaning) -> bool {
         self.scalar == *value || meaning.is_among(&[self.meaning])
     }
 
     /// Returns whether the operand is `true` and the value 1, or `false` and 0. A token tag has these numbers as text.
-    pub fn equals_bit(&self, value: &Scalar) -> bool {
+    pub(crate) fn equals_bit(&self, value: &Scalar) -> bool {
         matches!(self.scalar, Scalar::Bool(expected) if as_text(value) == if expected { "1" } else { "0" })
     }
 
     /// Orders a value relative to the operand, if one is a time and the other a year or month.
-    pub fn order_by_period(&self, value: &Scalar, meaning: Meaning) -> Option<Ordering> {
+    pub(crate) fn order_by_period(&self, value: &Scalar, meaning: Meaning) -> Option<Ordering> {
         match ((value, meaning), (&self.scalar, self.meaning)) {
             ((_, Meaning::Time(own_ms)), (Scalar::Text(period), _)) => Some(own_ms.cmp(&formats::period_start_ms(period)?)),
             ((Scalar::Text(period), _), (_, Meaning::Time(operand_ms))) => Some(formats::period_start_ms(period)?.cmp(&operand_ms)),
@@ -97,7 +97,7 @@ impl Operand {
 
     /// Orders a value relative to the operand. Returns `None` if the two cannot be compared, as with a number and a
     /// word.
-    pub fn order_of(&self, value: &Scalar, meaning: Meaning) -> Option<Ordering> {
+    pub(crate) fn order_of(&self, value: &Scalar, meaning: Meaning) -> Option<Ordering> {
         use Meaning::{Number, NumericText, Time};
         match (meaning, self.meaning) {
             (Number(own) | NumericText(own), Number(operand) | NumericText(operand)) => Some(own.cmp(&operand)),

@@ -30,10 +30,11 @@ use super::number::Number;
 use crate::ledger::model::{EngagementId, LedgerTime, Millis, Version};
 
 pub(crate) use self::formats::fold_case;
-pub use self::inputs::{Comparison, Inputs};
-pub use self::parse::{CONDITION_MAX_BYTES, ConditionError};
+pub(crate) use self::inputs::Comparison;
+pub use self::inputs::Inputs;
+pub(crate) use self::parse::{CONDITION_MAX_BYTES, ConditionError};
 pub(crate) use self::rules::Rules;
-pub use self::warnings::stray_space_warning;
+pub(crate) use self::warnings::stray_space_warning;
 
 /// A parsed condition. It is stored as its JSON text, and compared by fingerprint.
 #[derive(Clone, Debug)]

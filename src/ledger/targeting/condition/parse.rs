@@ -16,7 +16,7 @@ use crate::ledger::targeting::attributes::{NAME_MAX_BYTES, Scalar, Value, is_nam
 use crate::ledger::targeting::recorded::EVENT_PREFIX;
 
 /// Maximum size of a condition's JSON text.
-pub const CONDITION_MAX_BYTES: usize = 16 * 1024;
+pub(crate) const CONDITION_MAX_BYTES: usize = 16 * 1024;
 /// A bare value counts as one operator.
 const OPERATORS_MAX: usize = 100;
 /// The outer object is the first level. Each `$and`, `$or` and `$not` adds one.

@@ -40,14 +40,14 @@ impl<'a> Rules<'a> {
     }
 
     /// Returns whether a rule on `name` gives different results for two values. `None` is a missing value.
-    pub fn tell_apart(&self, name: &str, one: Option<Value>, other: Option<Value>) -> bool {
+    pub(crate) fn tell_apart(&self, name: &str, one: Option<Value>, other: Option<Value>) -> bool {
         let (one, other) = (inputs(name, one), inputs(name, other));
         self.on(name).any(|node| node.matches(&one) != node.matches(&other))
     }
 
     /// Returns a warning, worded to follow a field name, if a test of `name` passes for none of its possible values. No
     /// values means that they are unknown.
-    pub fn unmatchable(&self, name: &str, values: &[Value]) -> Option<String> {
+    pub(crate) fn unmatchable(&self, name: &str, values: &[Value]) -> Option<String> {
         let cases: Vec<Inputs> = values.iter().cloned().map(Some).chain([None]).map(|value| inputs(name, value)).collect();
         let shape = if values.iter().any(|value| matches!(value, Value::List(_))) { Shape::List } else { Shape::Single };
         (!values.is_empty() && self.on(name).any(|node| node.has_dead_test(&cases, shape))).then(|| {

@@ -6,7 +6,7 @@ use super::{Condition, ConditionError, formats};
 
 /// Returns a warning, worded to follow a field name, if the text starts or ends with whitespace.
 #[must_use]
-pub fn stray_space_warning(text: &str) -> Option<String> {
+pub(crate) fn stray_space_warning(text: &str) -> Option<String> {
     (text.trim() != text).then(|| {
         let text = super::describe::shorten(&Json::from(text).to_string());
         format!("has a space at the start or end of {text}, which must match too; hint: remove the space")

@@ -35,12 +35,12 @@ impl ReplayBuffer {
     }
 
     /// Returns the number of campaign deliveries.
-    pub fn campaign_count(&self) -> usize {
+    pub(crate) fn campaign_count(&self) -> usize {
         self.campaign_count
     }
 
     /// Recomputes the number of campaign deliveries after deserialization.
-    pub fn count_campaigns(&mut self) {
+    pub(crate) fn count_campaigns(&mut self) {
         self.campaign_count = self.deliveries.iter().filter(|delivery| delivery.is_of_campaign()).count();
     }
 
@@ -102,17 +102,17 @@ impl ReplayBuffer {
     }
 
     /// Returns the index of the oldest direct publish without a holder.
-    pub fn oldest_unheld(&self) -> Option<usize> {
+    pub(crate) fn oldest_unheld(&self) -> Option<usize> {
         let unheld = self.deliveries.iter().enumerate().filter(|(_, delivery)| delivery.is_droppable());
         unheld.min_by_key(|(_, delivery)| delivery.sequence).map(|(index, _)| index)
     }
 
-    pub fn held_count(&self, device: &DeviceId) -> usize {
+    pub(crate) fn held_count(&self, device: &DeviceId) -> usize {
         self.deliveries.iter().filter(|delivery| delivery.is_held_by(device)).count()
     }
 
     /// Returns whether the device is a current or former holder of any delivery.
-    pub fn is_shown_on(&self, device: &DeviceId) -> bool {
+    pub(crate) fn is_shown_on(&self, device: &DeviceId) -> bool {
         self.deliveries.iter().any(|delivery| delivery.is_held_by(device) || delivery.former().contains(device))
     }
 

@@ -138,7 +138,7 @@ impl_extensible!(Holder, released: 2, first: &'de str, as_released: |holder| hol
 
 impl Holder {
     /// Returns the number of the request to resume that waits for a grant.
-    pub fn awaited_grant(&self) -> Option<u32> {
+    pub(crate) fn awaited_grant(&self) -> Option<u32> {
         if let Some(Deferral::Ready(request)) = self.deferral { Some(request) } else { None }
     }
 }
@@ -162,7 +162,7 @@ impl Delivery {
     }
 
     /// Returns whether rule version 7 can decode the delivery's own fields.
-    pub fn fits_16_fields(&self) -> bool {
+    pub(crate) fn fits_16_fields(&self) -> bool {
         self.outdated_revision == 0 && self.source.is_none() && !self.is_target_missing && self.arm.is_none() && self.fits_20_fields()
     }
 
@@ -171,7 +171,7 @@ impl Delivery {
     }
 
     /// Returns whether rule version 9 can decode the delivery's own fields.
-    pub fn fits_21_fields(&self) -> bool {
+    pub(crate) fn fits_21_fields(&self) -> bool {
         !self.is_on_demand() && self.request.is_none() && self.fits_23_fields()
     }
 
@@ -180,12 +180,12 @@ impl Delivery {
     }
 
     /// Returns the revision that was last sent to a holder.
-    pub fn sent_revision(&self) -> u64 {
+    pub(crate) fn sent_revision(&self) -> u64 {
         if self.outdated_revision > 0 { u64::from(self.outdated_revision) } else { self.content.revision() }
     }
 
     /// Applies an edit, which no holder has been sent yet.
-    pub fn replace_content(&mut self, content: Content, version: Version) {
+    pub(crate) fn replace_content(&mut self, content: Content, version: Version) {
         if version.keeps_offline_answers() && self.state > State::Queued && content.revision() != self.content.revision() {
             // A campaign's revision always fits.
             self.outdated_revision = u32::try_from(self.sent_revision()).unwrap_or(0);
@@ -194,7 +194,7 @@ impl Delivery {
     }
 
     /// Records that a holder was sent the current content.
-    pub fn mark_content_sent(&mut self) {
+    pub(crate) fn mark_content_sent(&mut self) {
         self.outdated_revision = 0;
     }
 
@@ -203,7 +203,7 @@ impl Delivery {
     }
 
     /// Returns whether this is a real delivery of the engagement. A test is found only by its key.
-    pub fn is_of(&self, id: &EngagementId) -> bool {
+    pub(crate) fn is_of(&self, id: &EngagementId) -> bool {
         !self.is_test && self.content.is_of(id)
     }
 
@@ -235,36 +235,36 @@ impl Delivery {
     }
 
     /// Returns whether the delivery may be dropped to make room in the replay buffer.
-    pub fn is_droppable(&self) -> bool {
+    pub(crate) fn is_droppable(&self) -> bool {
         self.holders().is_empty() && !self.is_of_campaign()
     }
 
     /// Returns whether the delivery belongs to a campaign. Such deliveries do not count toward the buffer limits.
-    pub fn is_of_campaign(&self) -> bool {
+    pub(crate) fn is_of_campaign(&self) -> bool {
         self.content.campaign().is_some()
     }
 
-    pub fn is_held_by(&self, device: &DeviceId) -> bool {
+    pub(crate) fn is_held_by(&self, device: &DeviceId) -> bool {
         self.holders().iter().any(|holder| holder.device == *device)
     }
 
     /// Returns whether any holder has not deferred the delivery.
-    pub fn may_be_on_screen(&self) -> bool {
+    pub(crate) fn may_be_on_screen(&self) -> bool {
         self.holders().iter().any(|holder| holder.deferral.is_none())
     }
 
     /// Returns whether any holder waits for a grant.
-    pub fn awaits_grant(&self) -> bool {
+    pub(crate) fn awaits_grant(&self) -> bool {
         self.holders().iter().any(|holder| holder.awaited_grant().is_some())
     }
 
     /// Returns whether the delivery needs an offer or a grant to appear, so that its group can hold it back.
-    pub fn needs_turn(&self) -> bool {
+    pub(crate) fn needs_turn(&self) -> bool {
         self.holders().is_empty() || self.awaits_grant() && !self.may_be_on_screen()
     }
 
     /// Sets or clears the device's deferral. Has no effect unless the device is a holder.
-    pub fn set_deferral(&mut self, device: &DeviceId, deferral: Option<Deferral>) {
+    pub(crate) fn set_deferral(&mut self, device: &DeviceId, deferral: Option<Deferral>) {
         let mut holders = self.devices.iter_mut().flat_map(|devices| devices.holders.iter_mut());
         if let Some(holder) = holders.find(|holder| holder.device == *device) {
             holder.deferral = deferral;
@@ -272,35 +272,35 @@ impl Delivery {
     }
 
     /// Returns whether `key`, sent by `device`, refers to this delivery.
-    pub fn is_key(&self, key: &Key, device: &DeviceId) -> bool {
+    pub(crate) fn is_key(&self, key: &Key, device: &DeviceId) -> bool {
         self.window == key.window
             && self.content.is_of(&key.id)
             && self.device().is_none_or(|own| own == device || mutant!(AckForAnotherDevice))
     }
 
     /// Returns whether the delivery is limited to one holder at a time.
-    pub fn is_single_holder(&self) -> bool {
+    pub(crate) fn is_single_holder(&self) -> bool {
         self.content.scope() == Scope::User && self.content.targets() == Targets::Active
     }
 
     /// Returns whether the delivery can take another holder.
-    pub fn may_be_offered(&self) -> bool {
+    pub(crate) fn may_be_offered(&self) -> bool {
         self.holders().is_empty() || !self.is_single_holder()
     }
 
     /// Returns whether the window has closed. The delivery is then no longer offered, but may still be on screen.
-    pub fn is_overdue(&self, at: LedgerTime) -> bool {
+    pub(crate) fn is_overdue(&self, at: LedgerTime) -> bool {
         self.closes_at <= at
     }
 
     /// Returns the latest time until which the delivery may stay on screen.
-    pub fn latest_end(&self, carry: Millis) -> LedgerTime {
+    pub(crate) fn latest_end(&self, carry: Millis) -> LedgerTime {
         let lifetime = self.closes_at.since(self.published_at);
         self.closes_at.plus(lifetime.min(carry))
     }
 
     /// Returns when the `ttl` expires, even if that is after the window closes. `None` under rule version 1.
-    pub fn ttl_ends_at(&self, version: Version) -> Option<LedgerTime> {
+    pub(crate) fn ttl_ends_at(&self, version: Version) -> Option<LedgerTime> {
         let ttl = self.content.ttl().filter(|_| version.ttl_ends_shown_delivery() && !mutant!(TtlSparesTheScreen))?;
         Some(self.published_at.plus(ttl))
     }
@@ -315,20 +315,20 @@ impl Delivery {
     }
 
     /// Records the device that acked the latest step.
-    pub fn set_advanced_by(&mut self, device: &DeviceId) {
+    pub(crate) fn set_advanced_by(&mut self, device: &DeviceId) {
         self.advanced_by = device_hash(device);
     }
 
     /// Returns whether a device other than `device` acked the latest step.
-    pub fn is_advanced_by_another(&self, device: &DeviceId) -> bool {
+    pub(crate) fn is_advanced_by_another(&self, device: &DeviceId) -> bool {
         self.advanced_by != 0 && self.advanced_by != device_hash(device)
     }
 
-    pub fn set_last_holder(&mut self, device: &DeviceId) {
+    pub(crate) fn set_last_holder(&mut self, device: &DeviceId) {
         self.last_holder = holder_hash(device);
     }
 
-    pub fn was_last_held_by(&self, device: &DeviceId) -> bool {
+    pub(crate) fn was_last_held_by(&self, device: &DeviceId) -> bool {
         self.last_holder == holder_hash(device)
     }
 
@@ -339,7 +339,7 @@ impl Delivery {
 
     /// Inherits the wait of the other copy in a merge, which is snoozed or may still be on screen. Has no effect if
     /// this copy has a holder.
-    pub fn inherit_wait(&mut self, other: &Delivery) {
+    pub(crate) fn inherit_wait(&mut self, other: &Delivery) {
         if self.holders().is_empty() && other.offers > 0 {
             self.waits_until = self.waits_until.max(other.waits_until);
             self.was_snoozed |= other.was_snoozed;
@@ -347,7 +347,7 @@ impl Delivery {
     }
 
     /// Takes over the progress of the other copy in a merge.
-    pub fn resume_from(&mut self, other: &Delivery) {
+    pub(crate) fn resume_from(&mut self, other: &Delivery) {
         (self.step, self.state, self.offers) = (other.step, other.state, self.offers.max(other.offers));
         self.was_snoozed |= other.was_snoozed;
         self.advanced_by = other.advanced_by;
@@ -358,7 +358,7 @@ impl Delivery {
     }
 
     /// Recomputes `unseen_at` after an edit. `before` is the previous `unseen_after`.
-    pub fn reschedule_unseen(&mut self, before: Option<Millis>, at: LedgerTime) {
+    pub(crate) fn reschedule_unseen(&mut self, before: Option<Millis>, at: LedgerTime) {
         self.unseen_at = match (before, self.content.unseen_after()) {
             (before, now) if before == now => self.unseen_at,
             (_, None) => LedgerTime(0),
@@ -371,7 +371,7 @@ impl Delivery {
     }
 
     /// Returns whether another offer would exceed `max_offers`.
-    pub fn has_reached_max_offers(&self) -> bool {
+    pub(crate) fn has_reached_max_offers(&self) -> bool {
         let max = self.content.max_offers();
         max > 0 && self.offers >= max && !self.is_exempt()
     }
@@ -400,7 +400,7 @@ impl Delivery {
     }
 
     /// Makes the device a former holder. The withdraw that it is sent may be lost.
-    pub fn demote_holder(&mut self, device: &DeviceId) {
+    pub(crate) fn demote_holder(&mut self, device: &DeviceId) {
         self.release(device);
         if self.is_single_holder() && !self.former().contains(device) {
             self.devices.get_or_insert_default().former.push(device.clone());
@@ -408,7 +408,7 @@ impl Delivery {
     }
 
     /// Returns a copy without holders that is not offered before `at`.
-    pub fn without_holders(&self, at: LedgerTime) -> Delivery {
+    pub(crate) fn without_holders(&self, at: LedgerTime) -> Delivery {
         // The target's shard may run older rules, which cannot decode `corrections` or the last holder.
         let mut delivery = Delivery { corrections: 0, last_holder: 0, is_unattended: false, ..self.clone() };
         delivery.waits_until = self.waits_until.max(at);
@@ -431,7 +431,7 @@ impl Delivery {
     }
 
     /// Undoes an offer that never reached its connection. Requires a single holder, whose offer must be the latest.
-    pub fn undo_offer(&mut self, device: &DeviceId) {
+    pub(crate) fn undo_offer(&mut self, device: &DeviceId) {
         debug_assert!(self.is_single_holder(), "an offer can be undone only with a single holder");
         let was_offered = self.holders().iter().any(|holder| holder.device == *device && holder.offer > 0);
         self.offers -= u32::from(was_offered);
@@ -439,7 +439,7 @@ impl Delivery {
     }
 
     /// Builds the message for the offer with this number.
-    pub fn offer_message(&self, offer: u32, context: &Context<'_>) -> Offer {
+    pub(crate) fn offer_message(&self, offer: u32, context: &Context<'_>) -> Offer {
         let at = context.at;
         let has_cap = context.campaigns.cap_of(&self.content, context.settings.version).is_some() && !self.is_exempt();
         let resume =
@@ -470,7 +470,7 @@ impl Delivery {
     }
 
     /// Returns the timing of an offer that is made now.
-    pub fn offer_timing(&self, context: &Context<'_>) -> OfferTiming {
+    pub(crate) fn offer_timing(&self, context: &Context<'_>) -> OfferTiming {
         let is_short = |span: Option<Millis>| span.is_some_and(|span| span <= URGENT_LIFETIME_MAX);
         let has_short_lifetime = is_short(self.content.window()) || is_short(self.content.ttl());
         OfferTiming {
@@ -483,7 +483,7 @@ impl Delivery {
 
     /// Applies an ack's step and returns the resulting state. `step` must not be lower than the confirmed step. If the
     /// returned state is settled, the caller must settle the delivery.
-    pub fn advance_to(&mut self, step: u8) -> State {
+    pub(crate) fn advance_to(&mut self, step: u8) -> State {
         debug_assert!(mutant!(StepFalls) || step >= self.step && step <= self.content.steps(), "the caller validates the step");
         self.step = step;
         let reached = if step == self.content.steps() || self.content.settle_on() == SettleOn::Shown {
@@ -500,21 +500,21 @@ impl Delivery {
     }
 
     /// Replaces the user's answers.
-    pub fn set_data(&mut self, data: &Payload) {
+    pub(crate) fn set_data(&mut self, data: &Payload) {
         self.devices.get_or_insert_default().data = Some(data.clone());
     }
 
-    pub fn clear_data(&mut self) {
+    pub(crate) fn clear_data(&mut self) {
         self.source = None;
         self.devices.iter_mut().for_each(|devices| devices.data = None);
     }
 
-    pub fn expiry_reason(&self) -> Reason {
+    pub(crate) fn expiry_reason(&self) -> Reason {
         if self.expires_at < self.closes_at { Reason::Ttl } else { Reason::WindowClosed }
     }
 
     /// Returns the delivery's settled record.
-    pub fn to_settled(&self, ending: &Ending, context: &Context<'_>) -> Settled {
+    pub(crate) fn to_settled(&self, ending: &Ending, context: &Context<'_>) -> Settled {
         let is_seen = self.is_seen() || ending.state == State::Completed || ending.state == State::Dismissed;
         let is_missed = ending.reason == Some(Reason::WindowClosed) && !is_seen;
         let counts = if context.settings.version.carries_unseen_deliveries() { !is_missed } else { is_seen };

@@ -77,21 +77,21 @@ impl Device {
     }
 
     /// Returns a value that orders devices by their last use.
-    pub fn use_order(&self) -> (LedgerTime, u64) {
+    pub(crate) fn use_order(&self) -> (LedgerTime, u64) {
         (self.usage.used_at, self.visible_order)
     }
 
-    pub fn is_in_grace_period(&self) -> bool {
+    pub(crate) fn is_in_grace_period(&self) -> bool {
         self.usage.grace_period.is_some()
     }
 
     /// Returns whether the device is attached and runs the app.
-    pub fn is_present(&self) -> bool {
+    pub(crate) fn is_present(&self) -> bool {
         self.is_attached() && !self.is_link
     }
 
     /// Returns whether effects can reach the device.
-    pub fn is_attached(&self) -> bool {
+    pub(crate) fn is_attached(&self) -> bool {
         self.lease_until.is_none()
     }
 
@@ -134,38 +134,38 @@ impl Devices {
         self.list.iter_mut().find(|device| device.id == *id)
     }
 
-    pub fn attached_count(&self) -> usize {
+    pub(crate) fn attached_count(&self) -> usize {
         self.list.iter().filter(|device| device.is_attached()).count()
     }
 
     /// Returns whether the user is connected through the app.
-    pub fn is_present(&self) -> bool {
+    pub(crate) fn is_present(&self) -> bool {
         self.list.iter().any(Device::is_present)
     }
 
     /// Returns the device's connection, or `None` if it is not attached.
-    pub fn connection_of(&self, id: &DeviceId) -> Option<ConnectionId> {
+    pub(crate) fn connection_of(&self, id: &DeviceId) -> Option<ConnectionId> {
         self.get(id).filter(|device| device.is_attached()).map(|device| device.connection)
     }
 
     /// Returns the connection to notify of a change made by `by`. `None` if the holder is not attached, or made the
     /// change itself and gets a confirm instead.
-    pub fn connection_to_notify(&self, holder: &DeviceId, by: Option<&By>) -> Option<ConnectionId> {
+    pub(crate) fn connection_to_notify(&self, holder: &DeviceId, by: Option<&By>) -> Option<ConnectionId> {
         let connection = self.connection_of(holder)?;
         let gets_confirm = by.is_some_and(|by| by.device == *holder && by.connection.is_none_or(|own| own == connection));
         (!gets_confirm).then_some(connection)
     }
 
-    pub fn used_last(&self) -> Option<&Device> {
+    pub(crate) fn used_last(&self) -> Option<&Device> {
         self.list.iter().max_by_key(|device| device.use_order())
     }
 
-    pub fn is_used_last(&self, id: &DeviceId) -> bool {
+    pub(crate) fn is_used_last(&self, id: &DeviceId) -> bool {
         self.used_last().is_some_and(|device| device.id == *id)
     }
 
     /// Records a use at `at`, which comes after every other use at that time.
-    pub fn mark_used(&mut self, id: &DeviceId, at: LedgerTime) {
+    pub(crate) fn mark_used(&mut self, id: &DeviceId, at: LedgerTime) {
         let order = self.visible_count + 1;
         let Some(device) = self.get_mut(id) else { return };
         device.usage.used_at = at;
@@ -183,7 +183,7 @@ impl Devices {
     }
 
     /// Inserts or replaces a device without changing its visibility order.
-    pub fn put_without_activating(&mut self, device: Device) {
+    pub(crate) fn put_without_activating(&mut self, device: Device) {
         match self.get_mut(&device.id) {
             Some(existing) => *existing = device,
             None => {

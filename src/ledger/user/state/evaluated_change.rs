@@ -22,17 +22,17 @@ impl EvaluatedChange {
     }
 
     /// Forces a new evaluation.
-    pub fn invalidate(&mut self) {
+    pub(crate) fn invalidate(&mut self) {
         *self = EvaluatedChange::default();
     }
 
     /// Returns whether the user has received all campaigns as of `change_count`.
-    pub fn is_complete_at(self, change_count: u64) -> bool {
+    pub(crate) fn is_complete_at(self, change_count: u64) -> bool {
         self == EvaluatedChange::complete(change_count)
     }
 
     /// Returns the change count of the evaluation, whether or not it is complete.
-    pub fn change_count(self) -> u64 {
+    pub(crate) fn change_count(self) -> u64 {
         // A count never reaches 2^63, so it is smaller than its inverse.
         self.0.min(!self.0)
     }

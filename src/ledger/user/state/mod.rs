@@ -10,7 +10,7 @@ pub(crate) mod request;
 pub(crate) mod settled;
 pub(crate) mod spread;
 pub(crate) mod device;
-pub mod profile;
+pub(crate) mod profile;
 pub(crate) mod evaluated_change;
 pub(crate) mod settled_records;
 mod packed;
@@ -87,7 +87,7 @@ impl User {
     }
 
     /// Returns whether the user can be packed as a cold user: nothing is open or pending, and there are few records.
-    pub fn is_packable(&self) -> bool {
+    pub(crate) fn is_packable(&self) -> bool {
         const RECORDS_MAX: usize = 64;
         let has_nothing_open = self.buffer.is_empty() && self.spreads.is_empty() && self.devices.is_empty() && self.window.is_none();
         let waits = self.profile.as_ref().is_some_and(|profile| !profile.listed.is_empty())
@@ -106,7 +106,7 @@ impl User {
     }
 
     /// Drops the state that is needed only while the user has a device, and the profile if it is empty.
-    pub fn drop_unused_state(&mut self, version: Version) {
+    pub(crate) fn drop_unused_state(&mut self, version: Version) {
         if self.devices.is_empty() {
             self.tags_issued_at = 0;
             let needs_tags = version.stores_responses() && self.may_respond();
@@ -128,12 +128,12 @@ impl User {
     }
 
     /// Returns the campaign change count at the user's last visit, whether or not every delivery could be created.
-    pub fn visited_change(&self) -> u64 {
+    pub(crate) fn visited_change(&self) -> u64 {
         self.evaluated_change.change_count()
     }
 
     /// Schedules an evaluation of the campaigns, unless an earlier one is scheduled.
-    pub fn evaluate_campaigns_at(&mut self, at: LedgerTime) {
+    pub(crate) fn evaluate_campaigns_at(&mut self, at: LedgerTime) {
         self.next_repeat_at = if self.next_repeat_at > LedgerTime(0) { self.next_repeat_at.min(at) } else { at };
     }
 

@@ -14,9 +14,9 @@ use crate::ledger::user::aliases::KeyAlias;
 use crate::ledger::user::{Context, User};
 
 /// The maximum `spacing` of an engagement.
-pub const SPACING_MAX: Millis = Millis(90 * 24 * 3_600_000);
+pub(crate) const SPACING_MAX: Millis = Millis(90 * 24 * 3_600_000);
 /// How long a sign-out is retained. Tokens should not be valid for longer.
-pub const SIGN_OUT_RETENTION: Millis = Millis(90 * 24 * 3_600_000);
+pub(crate) const SIGN_OUT_RETENTION: Millis = Millis(90 * 24 * 3_600_000);
 
 /// A user's state other than deliveries and devices.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -101,13 +101,13 @@ impl Profile {
     }
 
     /// Returns whether `id` is one of the group's last two engagements and was shown at or after `since`.
-    pub fn was_shown_since(&self, group: &GroupName, id: &EngagementId, since: LedgerTime) -> bool {
+    pub(crate) fn was_shown_since(&self, group: &GroupName, id: &EngagementId, since: LedgerTime) -> bool {
         let of_group = self.groups.iter().filter(|known| known.group == *group);
         of_group.flat_map(|known| [Some(&known.last), known.before.as_ref()]).flatten().any(|(shown, at)| shown == id && *at >= since)
     }
 
     /// Adds the group history of a merged ID.
-    pub fn add_shown(&mut self, shown: GroupShown) {
+    pub(crate) fn add_shown(&mut self, shown: GroupShown) {
         let Some(own) = self.groups.iter_mut().find(|known| known.group == shown.group) else { return self.groups.push(shown) };
         let mut all: Vec<_> = [Some(own.last.clone()), own.before.clone(), Some(shown.last), shown.before].into_iter().flatten().collect();
         all.sort_by_key(|(_, at)| Reverse(*at));
@@ -117,13 +117,13 @@ impl Profile {
     }
 
     /// Returns when an engagement of the group other than `id` was last shown.
-    pub fn other_shown_at(&self, group: &GroupName, id: &EngagementId) -> Option<LedgerTime> {
+    pub(crate) fn other_shown_at(&self, group: &GroupName, id: &EngagementId) -> Option<LedgerTime> {
         let known = self.groups.iter().find(|known| known.group == *group)?;
         if known.last.0 == *id { known.before.as_ref().map(|(_, at)| *at) } else { Some(known.last.1) }
     }
 
     /// Removes expired entries.
-    pub fn pass_time(&mut self, at: LedgerTime) {
+    pub(crate) fn pass_time(&mut self, at: LedgerTime) {
         self.groups.retain(|known| known.last.1.plus(SPACING_MAX) > at);
         self.signed_out = self.signed_out.filter(|signed_out| signed_out.at.plus(SIGN_OUT_RETENTION) > at);
         self.merged.take_if(|merged| merged.moving.is_none() && merged.at.plus(REDIRECT_RETENTION) <= at);
@@ -154,23 +154,23 @@ impl User {
     }
 
     /// Returns whether this user is the source of a merge that is still transferring items.
-    pub fn is_moving(&self) -> bool {
+    pub(crate) fn is_moving(&self) -> bool {
         self.merged().is_some_and(|merged| merged.moving.is_some())
     }
 
     /// Returns the source ID and stage of each unfinished merge into this user.
-    pub fn open_merges(&self) -> impl Iterator<Item = (&UserId, Stage)> {
+    pub(crate) fn open_merges(&self) -> impl Iterator<Item = (&UserId, Stage)> {
         let merges = self.profile.iter().flat_map(|profile| &profile.merges);
         merges.filter(|merge| merge.stage != Stage::Over).map(|merge| (&merge.from, merge.stage))
     }
 
-    pub fn waits_for_merge(&self, context: &Context<'_>) -> bool {
+    pub(crate) fn waits_for_merge(&self, context: &Context<'_>) -> bool {
         self.merge_wait_until(context.settings) > Some(context.at)
     }
 
     /// Returns until when new deliveries wait for a merge in progress, which may bring the same engagements. The wait
     /// is limited to one lease in case the source shard does not respond.
-    pub fn merge_wait_until(&self, settings: &Settings) -> Option<LedgerTime> {
+    pub(crate) fn merge_wait_until(&self, settings: &Settings) -> Option<LedgerTime> {
         let merges = self.profile.iter().flat_map(|profile| &profile.merges);
         merges.filter(|merge| matches!(merge.stage, Stage::Taking(_))).map(|merge| merge.at.plus(settings.lease)).max()
     }
@@ -208,17 +208,17 @@ impl User {
     }
 
     /// Returns the number of campaigns that list the user.
-    pub fn listings_count(&self) -> usize {
+    pub(crate) fn listings_count(&self) -> usize {
         self.profile.as_ref().map_or(0, |profile| profile.listed.len())
     }
 
     /// Returns whether the user is connected or listed, and so can receive campaigns.
-    pub fn may_get_campaigns(&self) -> bool {
+    pub(crate) fn may_get_campaigns(&self) -> bool {
         self.devices.is_present() || self.profile.as_ref().is_some_and(|profile| !profile.listed.is_empty())
     }
 
     /// Returns whether a token issued at this time is rejected.
-    pub fn is_signed_out(&self, issued_at: u64) -> bool {
+    pub(crate) fn is_signed_out(&self, issued_at: u64) -> bool {
         self.profile.as_ref().and_then(|profile| profile.signed_out).is_some_and(|signed_out| issued_at < signed_out.before)
     }
 }

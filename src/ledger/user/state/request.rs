@@ -39,7 +39,7 @@ pub(crate) enum Stage {
 
 impl Delivery {
     /// Returns whether the delivery is offered only on request.
-    pub fn is_on_demand(&self) -> bool {
+    pub(crate) fn is_on_demand(&self) -> bool {
         self.origin != Origin::Ordinary
     }
 
@@ -49,22 +49,22 @@ impl Delivery {
     }
 
     /// Returns whether the delivery is offered to no device until the next request.
-    pub fn waits_for_request(&self) -> bool {
+    pub(crate) fn waits_for_request(&self) -> bool {
         self.is_on_demand() && !self.is_requested
     }
 
     /// Under rule version 9, a request applies to every device.
-    pub fn is_requested_by(&self, device: &DeviceId) -> bool {
+    pub(crate) fn is_requested_by(&self, device: &DeviceId) -> bool {
         self.is_requested && self.request.as_ref().is_none_or(|request| request.device == *device)
     }
 
     /// Returns whether the request was stored under rule version 9, and has yet to be converted.
-    pub fn has_old_request(&self, version: Version) -> bool {
+    pub(crate) fn has_old_request(&self, version: Version) -> bool {
         self.is_requested && self.request.is_none() && version.requests_lapse()
     }
 
     /// Returns the delivery without another device's request.
-    pub fn for_device(&self, device: &DeviceId) -> Cow<'_, Delivery> {
+    pub(crate) fn for_device(&self, device: &DeviceId) -> Cow<'_, Delivery> {
         if !self.is_requested || self.is_requested_by(device) {
             return Cow::Borrowed(self);
         }
@@ -72,29 +72,29 @@ impl Delivery {
     }
 
     /// Returns the device that has requested the delivery and has yet to get it.
-    pub fn waiting_requester(&self) -> Option<&DeviceId> {
+    pub(crate) fn waiting_requester(&self) -> Option<&DeviceId> {
         self.request.as_ref().filter(|request| request.stage == Stage::Waiting).map(|request| &request.device)
     }
 
-    pub fn begin_request(&mut self, device: DeviceId, stage: Stage) {
+    pub(crate) fn begin_request(&mut self, device: DeviceId, stage: Stage) {
         self.is_requested = true;
         self.request = Some(Box::new(Request { device, stage, lapses_at: None }));
     }
 
-    pub fn end_request(&mut self) {
+    pub(crate) fn end_request(&mut self) {
         self.is_requested = false;
         self.request = None;
     }
 
     /// Records that `device` has the delivery on screen.
-    pub fn serve_request(&mut self, device: &DeviceId) {
+    pub(crate) fn serve_request(&mut self, device: &DeviceId) {
         if let Some(request) = self.request.as_mut().filter(|request| request.stage == Stage::Waiting && request.device == *device) {
             request.stage = Stage::Served;
         }
     }
 
     /// Takes over the request and the origin of the other copy in a merge.
-    pub fn inherit_request(&mut self, other: &Delivery) {
+    pub(crate) fn inherit_request(&mut self, other: &Delivery) {
         if !other.is_on_demand() {
             self.origin = Origin::Ordinary;
         }

@@ -99,7 +99,7 @@ pub(crate) struct Times {
 }
 
 impl Times {
-    pub fn is_in_open_window(&self, at: LedgerTime) -> bool {
+    pub(crate) fn is_in_open_window(&self, at: LedgerTime) -> bool {
         at < self.closes_at
     }
 
@@ -111,7 +111,7 @@ impl Times {
     }
 
     /// Returns whether the record blocks redelivery at `at`.
-    pub fn is_blocking(&self, at: LedgerTime, carry: Millis) -> bool {
+    pub(crate) fn is_blocking(&self, at: LedgerTime, carry: Millis) -> bool {
         self.is_in_open_window(at) || self.is_carried(at, carry)
     }
 
@@ -121,24 +121,24 @@ impl Times {
     }
 
     /// Returns when the record may be removed. Late acks are confirmed until then.
-    pub fn forget_at(&self, carry: Millis) -> LedgerTime {
+    pub(crate) fn forget_at(&self, carry: Millis) -> LedgerTime {
         self.closes_at.max(self.settled_at.plus(carry))
     }
 }
 
 impl Settled {
     /// Returns whether `key`, sent by `device`, refers to this delivery.
-    pub fn is_key(&self, key: &Key, device: &DeviceId) -> bool {
+    pub(crate) fn is_key(&self, key: &Key, device: &DeviceId) -> bool {
         let is_device = self.scope == Scope::User || self.device.as_ref() == Some(device);
         self.window == key.window && self.id == key.id && is_device
     }
 
     /// Returns whether the delivery ended with the content of this fingerprint, or `None` if that was not recorded.
-    pub fn has_content(&self, fingerprint: u64) -> Option<bool> {
+    pub(crate) fn has_content(&self, fingerprint: u64) -> Option<bool> {
         (self.fingerprint != REVISED).then(|| self.fingerprint == fingerprint || self.fingerprint == tag_as_revised(fingerprint))
     }
 
-    pub fn standing(&self) -> Standing {
+    pub(crate) fn standing(&self) -> Standing {
         match (self.reason, self.state) {
             (Some(Reason::Reset), State::Withdrawn) => Standing::Reset,
             (Some(Reason::Reset), _) => Standing::Superseded,
@@ -150,17 +150,17 @@ impl Settled {
         self.standing() == Standing::Superseded
     }
 
-    pub fn is_withdrawn_by_import(&self) -> bool {
+    pub(crate) fn is_withdrawn_by_import(&self) -> bool {
         self.state == State::Withdrawn && self.campaign_delivery.is_some_and(|past| past.is_cut_off)
     }
 
     /// Returns a copy that is no longer [`Standing::Current`].
-    pub fn voided(&self) -> Settled {
+    pub(crate) fn voided(&self) -> Settled {
         Settled { reason: Some(Reason::Reset), ..self.clone() }
     }
 
     /// Returns whether this device's ack or dismiss settled the delivery.
-    pub fn is_settled_by(&self, device: &DeviceId) -> bool {
+    pub(crate) fn is_settled_by(&self, device: &DeviceId) -> bool {
         self.state.is_done() && self.device.as_ref() == Some(device)
     }
 }

@@ -63,7 +63,7 @@ impl SettledRecords {
     }
 
     /// Returns the number of permanent records.
-    pub fn forever_count(&self) -> usize {
+    pub(crate) fn forever_count(&self) -> usize {
         self.chunks.iter().map(|chunk| chunk.forever_count as usize).sum()
     }
 
@@ -120,7 +120,7 @@ impl SettledRecords {
     }
 
     /// Returns when the next record expires.
-    pub fn forget_due(&self) -> Option<LedgerTime> {
+    pub(crate) fn forget_due(&self) -> Option<LedgerTime> {
         self.chunks.iter().map(|chunk| chunk.forget_due).min()
     }
 
@@ -135,7 +135,7 @@ impl SettledRecords {
     }
 
     /// Removes all records of an engagement ID.
-    pub fn forget_all_of(&mut self, id: &EngagementId, carry: Millis) {
+    pub(crate) fn forget_all_of(&mut self, id: &EngagementId, carry: Millis) {
         for chunk_index in 0..self.chunks.len() {
             if self.chunks[chunk_index].slots().any(|slot| slot.id_bytes() == id.as_bytes()) {
                 self.retain(chunk_index, carry, |slot| slot.id_bytes() != id.as_bytes());
@@ -145,12 +145,12 @@ impl SettledRecords {
     }
 
     /// Recomputes expiry times after deserialization or a change of the carry.
-    pub fn recompute_due(&mut self, carry: Millis) {
+    pub(crate) fn recompute_due(&mut self, carry: Millis) {
         self.chunks.iter_mut().for_each(|chunk| chunk.recompute_due(carry));
     }
 
     /// Removes non-blocking records, oldest first, until at most `count_max` records remain or none can be removed.
-    pub fn make_room(&mut self, count_max: usize, at: LedgerTime, carry: Millis) {
+    pub(crate) fn make_room(&mut self, count_max: usize, at: LedgerTime, carry: Millis) {
         let Some(too_many) = self.len().checked_sub(count_max).filter(|count| *count > 0) else { return };
         let mut free = Vec::new();
         for (chunk_index, chunk) in self.chunks.iter().enumerate() {

@@ -29,7 +29,7 @@ impl Spread {
         self.content.id()
     }
 
-    pub fn is_of(&self, id: &EngagementId) -> bool {
+    pub(crate) fn is_of(&self, id: &EngagementId) -> bool {
         self.content.is_of(id)
     }
 
@@ -51,7 +51,7 @@ impl Spread {
     }
 
     /// Converts the spread into a single user-scoped delivery.
-    pub fn into_delivery(self) -> Delivery {
+    pub(crate) fn into_delivery(self) -> Delivery {
         let waits_until = self.content.not_before().unwrap_or_default();
         let unseen_at = self.content.unseen_after().map(|span| self.published_at.max(waits_until).plus(span));
         Delivery {
@@ -83,7 +83,7 @@ impl Spread {
         }
     }
 
-    pub fn expiry_reason(&self) -> Reason {
+    pub(crate) fn expiry_reason(&self) -> Reason {
         if self.expires_at < self.closes_at { Reason::Ttl } else { Reason::WindowClosed }
     }
 }

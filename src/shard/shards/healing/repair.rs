@@ -55,7 +55,7 @@ pub(super) enum RepairError {
 }
 
 /// Sends this replica's state to a node that is repairing its own.
-pub async fn send_copy(group: &Group, to: NodeId, CopyRequest { id, index_min }: CopyRequest) -> Result<(), GroupRejection> {
+pub(crate) async fn send_copy(group: &Group, to: NodeId, CopyRequest { id, index_min }: CopyRequest) -> Result<(), GroupRejection> {
     let core = &group.core;
     if core.snapshots.damage().is_some() || core.machine.applied_index() < index_min {
         return Err(GroupRejection::NoGroup);

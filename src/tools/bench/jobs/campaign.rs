@@ -43,7 +43,7 @@ pub(crate) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
 ///
 /// # Errors
 /// Returns [`BenchError`] if the job cannot be completed.
-pub async fn run_acked(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
+pub(crate) async fn run_acked(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     let mut report = measure(&start_nodes(options, show).await?, options, &Campaign::plain(ACKED_ID, options), show).await?;
     report.title.push_str(", acked and confirmed");
     Ok(report)
@@ -58,7 +58,7 @@ async fn start_nodes(options: &Options, show: Show<'_>) -> Result<TargetNodes, B
 ///
 /// # Errors
 /// Returns [`BenchError`] if the job cannot be completed.
-pub async fn run_personalized(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
+pub(crate) async fn run_personalized(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     let payload = json!({"title": "News for {{company|you}}", "href": "/news?role={{role}}", "text": "x".repeat(options.payload_bytes)});
     let mut spec = json!({"audience": "everyone", "engagement": {"payload": payload}});
     let plain = measure_with_attributes(options, &spec, show).await?;

@@ -25,7 +25,7 @@ const CONFIGURATION: &str = "snapshot_interval = \"5s\"\n[limits]\noutcomes_per_
 ///
 /// # Errors
 /// Returns [`BenchError`] if the job cannot be completed.
-pub async fn run_experiment(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
+pub(crate) async fn run_experiment(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     let LoadTarget::Own(own) = options.place else { return Err(BenchError::NeedsOwnNodes { job: options.job.name() }) };
     let mut spec = json!({"audience": "everyone", "engagement": {"payload": "a".repeat(options.payload_bytes)}});
     // The first cluster keeps running, so that the second cannot reuse its memory.

@@ -17,7 +17,7 @@ const START_DELAY: Duration = Duration::from_secs(10);
 ///
 /// # Errors
 /// Returns [`BenchError`] if the job cannot be completed.
-pub async fn run_freeing(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
+pub(crate) async fn run_freeing(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     let LoadTarget::Own(own) = options.place else { return Err(BenchError::NeedsOwnNodes { job: options.job.name() }) };
     let rate = options.rate.unwrap_or(DELIVERY_RATE);
     let mut report = Report::new(format!("history, freeing {} users beside {rate} deliveries/s", options.user_count));

@@ -51,7 +51,7 @@ type Figure = (&'static str, &'static str, f64);
 ///
 /// # Errors
 /// Returns [`BenchError`] if the job cannot be completed.
-pub async fn run_history(options: &Options, campaign_count: usize, show: Show<'_>) -> Result<Report, BenchError> {
+pub(crate) async fn run_history(options: &Options, campaign_count: usize, show: Show<'_>) -> Result<Report, BenchError> {
     let LoadTarget::Own(own) = options.place else { return Err(BenchError::NeedsOwnNodes { job: options.job.name() }) };
     let more = format!("snapshot_interval = \"5s\"\n[outcomes]\nkeep = \"{}s\"\n", options.span.max(KEEP_MIN).as_secs());
     let nodes = TargetNodes::start(own, options, &more, &|progress| show(Stage::Nodes(progress))).await?;

@@ -33,7 +33,7 @@ const STEP_COUNT: usize = 1_000;
 
 /// The size of the crowd in [`run_visitors`], and its arrivals per second.
 #[derive(Clone, Copy, Debug)]
-pub struct Crowd {
+pub(crate) struct Crowd {
     pub count: usize,
     pub rate: f64,
 }
@@ -48,7 +48,7 @@ impl Default for Crowd {
 ///
 /// # Errors
 /// Returns [`BenchError`] if the job cannot be completed.
-pub async fn run_visitors(options: &Options, crowd: Crowd, show: Show<'_>) -> Result<Report, BenchError> {
+pub(crate) async fn run_visitors(options: &Options, crowd: Crowd, show: Show<'_>) -> Result<Report, BenchError> {
     let LoadTarget::Own(own) = options.place else { return Err(BenchError::NeedsOwnNodes { job: options.job.name() }) };
     // The limit on open files must also cover the visitors' sockets, and their requests for tokens.
     let all_clients = Options { user_count: options.user_count + 2 * VISITS_MAX * options.thread_count, ..options.clone() };

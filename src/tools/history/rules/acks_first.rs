@@ -23,7 +23,7 @@ enum AckStatus {
 }
 
 #[must_use]
-pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
+pub(crate) fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     facts.connections.iter().flat_map(|connection| of_connection(facts, connection)).collect()
 }
 

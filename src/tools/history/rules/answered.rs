@@ -9,7 +9,7 @@ use crate::tools::history::record::{Entry, Event};
 const GRACE_US: u64 = 5_000_000;
 
 #[must_use]
-pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
+pub(crate) fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let mut found = Vec::new();
     for Entry { t, what, .. } in facts.entries {
         let Event::GaveUp { call, why } = what else { continue };
@@ -24,7 +24,7 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
 
 /// Returns the longest duration of a call, including retries.
 #[must_use]
-pub fn longest_publish_ms(facts: &Facts<'_>) -> u64 {
+pub(crate) fn longest_publish_ms(facts: &Facts<'_>) -> u64 {
     let took = facts.entries.iter().filter_map(|Entry { t, what, .. }| match what {
         Event::Published { call, .. } | Event::GaveUp { call, .. } => {
             Some(t.saturating_sub(facts.entries[facts.call_of(*call)?.place].t) / 1_000)

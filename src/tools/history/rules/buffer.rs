@@ -12,7 +12,7 @@ use crate::tools::history::facts::{Facts, Name};
 use crate::tools::history::record::{Entry, Event, Key, Scope};
 
 #[must_use]
-pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
+pub(crate) fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let mut found = too_many(facts);
     found.extend(facts.names.iter().filter_map(|name| rejected_but_present(facts, name)));
     found

@@ -15,7 +15,7 @@ use crate::tools::history::record::{Entry, Event, is_settled};
 const SETTLED: [&str; 5] = ["completed", "dismissed", "expired", "withdrawn", "dropped"];
 
 #[must_use]
-pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
+pub(crate) fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let mut found = offered_twice(facts);
     found.extend(freed_early(facts));
     if facts.has_end {

@@ -23,7 +23,7 @@ struct Times<'a> {
 
 /// Checks the campaigns of the `cap` entry. `facts` must have the user IDs as recorded.
 #[must_use]
-pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
+pub(crate) fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let cap = facts.entries.iter().find_map(|entry| match &entry.what {
         Event::Cap { max, per_ms, campaigns } => Some((*max, *per_ms, campaigns)),
         _ => None,

@@ -18,10 +18,10 @@ struct Ends<'a> {
 }
 
 /// Number of deliveries by final state, such as `completed` or `expired/ttl`, plus `open`.
-pub type Balance = BTreeMap<String, usize>;
+pub(crate) type Balance = BTreeMap<String, usize>;
 
 #[must_use]
-pub fn violations(facts: &Facts<'_>) -> (Vec<Violation>, Balance) {
+pub(crate) fn violations(facts: &Facts<'_>) -> (Vec<Violation>, Balance) {
     let (mut found, mut balance) = (Vec::new(), Balance::new());
     if !facts.has_end {
         return (found, balance);

@@ -12,7 +12,7 @@ use crate::tools::history::order::Highest;
 use crate::tools::history::record::{Entry, Event, Publish, Scope, is_settled};
 
 #[must_use]
-pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
+pub(crate) fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let mut found = Vec::new();
     for name in &facts.names {
         found.extend(created_twice(facts, name));

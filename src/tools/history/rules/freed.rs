@@ -29,7 +29,7 @@ impl<'a> FreedCampaigns<'a> {
     }
 
     /// Returns whether the campaign may have been deleted or archived by this moment.
-    pub fn may_be_freed(&self, id: &str, moment: Moment) -> bool {
+    pub(crate) fn may_be_freed(&self, id: &str, moment: Moment) -> bool {
         self.requested.get(id).is_some_and(|requested| !self.order.is_before(moment, *requested))
     }
 

@@ -17,7 +17,7 @@ struct Arrivals {
 }
 
 #[must_use]
-pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
+pub(crate) fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let mut found = Vec::new();
     if !facts.has_end {
         return found;

@@ -16,7 +16,7 @@ use crate::tools::history::facts::Facts;
 use crate::tools::history::record::{Entry, Event, Key, Session, Transport, is_settled};
 
 #[must_use]
-pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
+pub(crate) fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let mut by_device: HashMap<(&str, &str), Vec<usize>> = HashMap::new();
     for connection in &facts.connections {
         by_device.entry((connection.user, connection.device)).or_default().extend(&connection.seen);

@@ -35,7 +35,7 @@ impl<'a> FinalIds<'a> {
 
 /// Returns the entries with final user IDs, or `None` if the history has no merges.
 #[must_use]
-pub fn with_final_ids(entries: &[Entry]) -> Option<Vec<Entry>> {
+pub(crate) fn with_final_ids(entries: &[Entry]) -> Option<Vec<Entry>> {
     let ids = FinalIds::new(entries);
     if ids.0.is_empty() {
         return None;

@@ -24,7 +24,7 @@ struct Settled<'a> {
 }
 
 #[must_use]
-pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
+pub(crate) fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     facts.keys.iter().flat_map(|delivery| of_key(facts, delivery)).collect()
 }
 

@@ -22,7 +22,7 @@ struct Evidence<'a> {
 }
 
 #[must_use]
-pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
+pub(crate) fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     if !facts.has_end {
         return Vec::new();
     }

@@ -7,7 +7,7 @@ use crate::tools::history::facts::{Delivery, Facts};
 use crate::tools::history::record::{Entry, Event, Targets};
 
 #[must_use]
-pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
+pub(crate) fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     facts.keys.iter().flat_map(|delivery| of_key(facts, delivery)).collect()
 }
 

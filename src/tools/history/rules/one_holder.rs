@@ -45,7 +45,7 @@ struct Offer {
 
 /// Returns the violations and the total number of moves between devices.
 #[must_use]
-pub fn violations(facts: &Facts<'_>) -> (Vec<Violation>, usize) {
+pub(crate) fn violations(facts: &Facts<'_>) -> (Vec<Violation>, usize) {
     let (mut found, mut moves) = (Vec::new(), 0);
     for delivery in &facts.keys {
         if delivery.key.device.is_some() || facts.names[delivery.name].targets == Targets::All {

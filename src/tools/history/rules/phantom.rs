@@ -15,7 +15,7 @@ use crate::tools::history::order::Moment;
 use crate::tools::history::record::{Entry, Event, Key};
 
 #[must_use]
-pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
+pub(crate) fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let mut found = Vec::new();
     for name in &facts.names {
         let sent = sent(facts, name);

@@ -7,7 +7,7 @@ use crate::tools::history::facts::Facts;
 use crate::tools::history::record::{Entry, Event};
 
 #[must_use]
-pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
+pub(crate) fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let mut known: HashMap<(u16, u64), (&str, &str)> = HashMap::new();
     let mut found = Vec::new();
     for Entry { t, what, .. } in facts.entries {

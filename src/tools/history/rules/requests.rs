@@ -56,7 +56,7 @@ struct Checker<'f, 'a> {
 }
 
 #[must_use]
-pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
+pub(crate) fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let mut requests: HashMap<(&str, &str), Vec<Request<'_>>> = HashMap::new();
     for connection in &facts.connections {
         for request in of_connection(facts, connection) {

@@ -51,7 +51,7 @@ struct Export<'a> {
 
 /// Checks all exports. `entries` must have the user IDs as recorded, and must include erased users.
 #[must_use]
-pub fn violations(entries: &[Entry]) -> Vec<Violation> {
+pub(crate) fn violations(entries: &[Entry]) -> Vec<Violation> {
     let order = Order::of(entries);
     let (exports, mut found) = exports(entries, order);
     if exports.is_empty() {

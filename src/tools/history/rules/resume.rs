@@ -34,7 +34,7 @@ struct KeyProgress<'a> {
 }
 
 #[must_use]
-pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
+pub(crate) fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let mut found = Vec::new();
     for delivery in &facts.keys {
         let mut checker = KeyChecker { facts, delivery, known: KeyProgress::default(), found: &mut found };

@@ -22,7 +22,7 @@ use crate::tools::history::facts::Facts;
 use crate::tools::history::record::{Entry, Event, Key, Session, Window};
 
 #[must_use]
-pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
+pub(crate) fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let mut found = time_regressions(facts);
     found.extend(windows(facts));
     found

@@ -41,7 +41,7 @@ struct Sent {
 
 /// Checks all triggered campaigns. `facts` must have the user IDs as recorded.
 #[must_use]
-pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
+pub(crate) fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let triggers = triggers(facts);
     let ids = FinalIds::new(facts.entries);
     // By campaign and final user ID.

@@ -25,7 +25,7 @@ const MESSAGE_INTERVAL_US: u64 = 20_000;
 const MESSAGE_BURST: u64 = 256;
 
 #[must_use]
-pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
+pub(crate) fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let (ids, mut found) = (FinalIds::new(facts.entries), Vec::new());
     for connection in &facts.connections {
         found.extend(ended(facts, connection));
@@ -141,7 +141,7 @@ fn unanswered(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violation> 
 
 /// Returns the longest time from an ack to its response on a node without faults.
 #[must_use]
-pub fn longest_ack_ms(facts: &Facts<'_>) -> u64 {
+pub(crate) fn longest_ack_ms(facts: &Facts<'_>) -> u64 {
     let mut longest = 0;
     for connection in &facts.connections {
         let answered = connection.asked.values().filter_map(|asked| Some((asked.t, asked.answered?)));

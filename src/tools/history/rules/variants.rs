@@ -137,7 +137,7 @@ impl Experiment<'_> {
 
 /// Checks all experiments. `facts` must have the user IDs as recorded.
 #[must_use]
-pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
+pub(crate) fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let mut experiments: HashMap<&str, Experiment<'_>> = HashMap::new();
     let mut found = Vec::new();
     let freed = FreedCampaigns::new(facts.entries, facts.order);

@@ -9,7 +9,7 @@ use crate::tools::history::order::Moment;
 use crate::tools::history::record::{Entry, Event, is_settled};
 
 #[must_use]
-pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
+pub(crate) fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let mut found = Vec::new();
     for name in &facts.names {
         let withdrawals = name.calls.iter().map(|call| &facts.calls[*call]).filter(|call| call.publish.is_none());

@@ -8,7 +8,7 @@ use super::samples::{Sample, key, payload};
 use crate::tools::history::record::{Event, Fault, Key, Leave, Publish, Targets, Transport, Window};
 
 /// All rule names.
-pub const NAMES: [&str; 33] = [
+pub(crate) const NAMES: [&str; 33] = [
     "G1",
     "G10",
     "G11",

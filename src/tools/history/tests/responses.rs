@@ -120,7 +120,7 @@ fn late(sample: Sample, step: u64, number: i64, stored: bool) -> Sample {
     sample.then(ack(2, Some(step), number)).then(confirm)
 }
 
-pub fn dropped_late_answer() -> Sample {
+pub(crate) fn dropped_late_answer() -> Sample {
     late(dismissed(), 3, 3, false).export(&[(key(), "dismissed", 1, json!(2))])
 }
 

@@ -5,15 +5,15 @@ use serde_json::{Value, json};
 use crate::tools::history::record::{Entry, Event, Fault, Key, Leave, Publish, Run, Session, Targets, Transport};
 
 /// The wall clock at the start of each sample. Ledger time at the n-th step is `WALL_MS + 10 * n`.
-pub const WALL_MS: u64 = 1_000_000;
-pub const STEP_US: u64 = 10_000;
+pub(crate) const WALL_MS: u64 = 1_000_000;
+pub(crate) const STEP_US: u64 = 10_000;
 
 /// The default delivery in all samples.
 pub fn key() -> Key {
     Key::new("u", "x", "w")
 }
 
-pub fn payload() -> Value {
+pub(crate) fn payload() -> Value {
     json!({"for": "u", "named": "x"})
 }
 
@@ -64,7 +64,7 @@ impl Sample {
     }
 
     /// Publishes an engagement other than the default one.
-    pub fn publish_other(self, call: u64, id: &str) -> Sample {
+    pub(crate) fn publish_other(self, call: u64, id: &str) -> Sample {
         self.then(Event::Publish(Publish { call, user: "u".to_owned(), id: id.to_owned(), payload: payload(), ..Publish::default() }))
     }
 
@@ -84,7 +84,7 @@ impl Sample {
         self.hello_with(session, &[])
     }
 
-    pub fn hello_with(self, session: Session, open: &[Key]) -> Sample {
+    pub(crate) fn hello_with(self, session: Session, open: &[Key]) -> Sample {
         let (device, node) = if session % 2 == 1 { ("phone", "n1") } else { ("laptop", "n2") };
         let hello = Event::Hello {
             session,
@@ -100,7 +100,7 @@ impl Sample {
     }
 
     /// Changes a session's transport to server-sent events.
-    pub fn on_stream(mut self, of: Session) -> Sample {
+    pub(crate) fn on_stream(mut self, of: Session) -> Sample {
         for entry in &mut self.entries {
             if let Event::Hello { session, transport, .. } = &mut entry.what
                 && *session == of
@@ -116,7 +116,7 @@ impl Sample {
         self.offer_at(session, step, at)
     }
 
-    pub fn offer_at(self, session: Session, step: u64, at: u64) -> Sample {
+    pub(crate) fn offer_at(self, session: Session, step: u64, at: u64) -> Sample {
         let data = if step > 1 { json!({"step": step - 1}) } else { Value::Null };
         self.then(Event::Offer { session, key: key(), offer: 1, step, at, data, payload: payload() })
     }
@@ -127,13 +127,13 @@ impl Sample {
     }
 
     /// Records an offer with the given offer count.
-    pub fn offer_number(self, session: Session, offer: u64) -> Sample {
+    pub(crate) fn offer_number(self, session: Session, offer: u64) -> Sample {
         let at = self.at();
         self.then(Event::Offer { session, key: key(), offer, step: 1, at, data: Value::Null, payload: payload() })
     }
 
     /// Inserts an ack between the last hello and its welcome.
-    pub fn ack_of_hello(mut self, step: u64) -> Sample {
+    pub(crate) fn ack_of_hello(mut self, step: u64) -> Sample {
         let welcome = self.entries.pop().expect("a welcome");
         let session = crate::tools::history::violation::session_of(&welcome.what).expect("a welcome");
         let ack = Event::Ack { session, key: key(), step: Some(step), data: json!({"step": step}), reference: None, data_step: 0 };
@@ -141,7 +141,7 @@ impl Sample {
     }
 
     /// Records the confirm for an ack in a hello.
-    pub fn confirm_of_hello(self, session: Session, step: u64, state: &str) -> Sample {
+    pub(crate) fn confirm_of_hello(self, session: Session, step: u64, state: &str) -> Sample {
         let (at, yours) = (self.at(), state == "completed");
         self.then(Event::Confirm { session, key: key(), step, state: state.to_owned(), yours, at, reference: None, stored: None })
     }
@@ -199,7 +199,7 @@ impl Sample {
         })
     }
 
-    pub fn gave_up(self, call: u64) -> Sample {
+    pub(crate) fn gave_up(self, call: u64) -> Sample {
         self.then(Event::GaveUp { call, why: "503".to_owned() })
     }
 
@@ -237,7 +237,7 @@ impl Sample {
     }
 
     /// Reassigns all entries so far to another user ID.
-    pub fn recorded_for(mut self, name: &str) -> Sample {
+    pub(crate) fn recorded_for(mut self, name: &str) -> Sample {
         for entry in &mut self.entries {
             match &mut entry.what {
                 Event::Publish(publish) => publish.user = name.to_owned(),
@@ -263,7 +263,7 @@ impl Sample {
         lines.fold(started, Sample::then).then(Event::Exported { id: "x".to_owned() })
     }
 
-    pub fn hooked(self) -> Sample {
+    pub(crate) fn hooked(self) -> Sample {
         self.then(Event::Hooked { hook: "crm".to_owned() })
     }
 
@@ -307,7 +307,7 @@ impl Sample {
     }
 
     /// Like [`Sample::held`], after these faults of the holder's node.
-    pub fn held_after(faults: &[Fault]) -> Sample {
+    pub(crate) fn held_after(faults: &[Fault]) -> Sample {
         let published = Sample::new(Targets::Active).publish(1).published(1, 201, "queued");
         faults.iter().fold(published, |sample, fault| sample.fault("n1", *fault)).hello(1).offer(1, 1)
     }

@@ -25,7 +25,7 @@ fn created() -> Sample {
 }
 
 /// A campaign that requires two events, and a connected user who has sent the first.
-pub fn one_short() -> Sample {
+pub(crate) fn one_short() -> Sample {
     created().then(trigger()).event("u", "a")
 }
 

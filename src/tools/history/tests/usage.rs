@@ -10,7 +10,7 @@ const PHONE_AGAIN: Session = 3;
 const SECOND: u64 = 100;
 
 /// The laptop is idle, and the phone was used last. A delivery is published, and both devices are visible.
-pub fn on_phone() -> Sample {
+pub(crate) fn on_phone() -> Sample {
     let start = Sample::new(Targets::Active).with(|run| run.lease_ms = 10_000).then(Event::Rules { version: 13 }).wait(60 * SECOND);
     let laptop = start.hello(LAPTOP).then(Event::Idle { session: LAPTOP, idle_ms: 50_000 });
     let phone = laptop.hello(PHONE).then(Event::Idle { session: PHONE, idle_ms: 0 });
