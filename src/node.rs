@@ -384,7 +384,7 @@ impl Node {
     /// Returns a function that gives the error once the other members have rejected this process. It still works after
     /// the node has stopped.
     pub fn rejection(&self) -> impl Fn() -> Option<NodeError> + use<> {
-        let (rejection, data_dir) = (self.core.unheard(), self.config.node.data_dir.clone());
+        let (rejection, data_dir) = (self.core.rejection(), self.config.node.data_dir.clone());
         move || rejection.borrow().clone().map(|reason| NodeError::from_rejection(reason, &data_dir))
     }
 
@@ -392,7 +392,7 @@ impl Node {
     /// after a fatal error, because a failed component must not keep responding and a restart may fix it.
     pub(crate) async fn run_until_signal(self, signals: &mut Signals) -> RunEnd {
         let (mut failed, mut has_ended, mut removed) = (self.failed.clone(), self.server.has_ended(), self.removed.clone());
-        let mut rejection = self.core.unheard();
+        let mut rejection = self.core.rejection();
         let mut run_end = RunEnd::Stopped;
         service_manager::report_serving();
         tokio::select! {

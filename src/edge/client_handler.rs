@@ -255,9 +255,9 @@ impl ClientHandler {
             ClientMessage::Hello(_) | ClientMessage::HelloWithUse(..) => {
                 Err(Rejection::new(Code::BadMessage, "hello was already sent on this connection"))
             }
-            ClientMessage::Ack { ack, reference } => Ok(Some(ClientRequest { said: DeviceMessage::Ack { ack, number: 0 }, reference })),
+            ClientMessage::Ack { ack, reference } => Ok(Some(ClientRequest { message: DeviceMessage::Ack { ack, number: 0 }, reference })),
             ClientMessage::Request { id, reference } => {
-                Ok(Some(ClientRequest { said: DeviceMessage::Request { id, number: 0 }, reference }))
+                Ok(Some(ClientRequest { message: DeviceMessage::Request { id, number: 0 }, reference }))
             }
             ClientMessage::Visible(visibility) => Ok(Some(DeviceMessage::Visible(visibility).into())),
             ClientMessage::Used => Ok(Some(DeviceMessage::Used.into())),

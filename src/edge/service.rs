@@ -82,7 +82,7 @@ impl Serve for SessionService {
 
 fn attempt_of(message: &ToOwner) -> Option<Attempt> {
     match message {
-        ToOwner::Attach { attempt, .. } | ToOwner::Said { attempt, .. } => Some(*attempt),
+        ToOwner::Attach { attempt, .. } | ToOwner::Messages { attempt, .. } => Some(*attempt),
         ToOwner::Gone { .. } | ToOwner::Posted { .. } | ToOwner::Renew(_) | ToOwner::NewToken { .. } | ToOwner::RevokeLinks { .. } => None,
     }
 }

@@ -123,13 +123,13 @@ enum Stage {
 /// A client message after the hello, with the client's `ref`.
 #[derive(Debug)]
 pub(crate) struct ClientRequest {
-    pub said: DeviceMessage,
+    pub message: DeviceMessage,
     pub reference: Option<i64>,
 }
 
 impl From<DeviceMessage> for ClientRequest {
     fn from(message: DeviceMessage) -> ClientRequest {
-        ClientRequest { said: message, reference: None }
+        ClientRequest { message, reference: None }
     }
 }
 
@@ -201,7 +201,7 @@ impl Session {
     pub(super) fn end_merge_wait(&mut self, now: Instant) {
         if let (Stage::AwaitingMerge, Some(hello)) = (self.stage, &mut self.hello) {
             hello.received_at = now;
-            self.drift(now);
+            self.detach(now);
         }
     }
 
@@ -274,9 +274,9 @@ impl Session {
             None => (self.pending.count_in(self.held.report(attach)), "again"),
         };
         counter!(names::SESSION_ATTACHES_TOTAL, "greeting" => greeting).increment(1);
-        let mut messages = self.pending.said();
+        let mut messages = self.pending.messages();
         messages.extend(self.idle_message(now));
-        ToOwner::Attach { user: self.user.clone(), attempt: self.attempt(), attach: Box::new(attach), said: messages }
+        ToOwner::Attach { user: self.user.clone(), attempt: self.attempt(), attach: Box::new(attach), messages }
     }
 
     /// Handles client messages. At most `pending_max` requests may await a response.
@@ -286,7 +286,7 @@ impl Session {
             return outcome;
         }
         let mut messages = Vec::with_capacity(requests.len());
-        for ClientRequest { said: message, reference } in requests {
+        for ClientRequest { message, reference } in requests {
             match message {
                 DeviceMessage::Visible(visibility) => self.visibility = self.visibility.followed_by(visibility),
                 DeviceMessage::Used => self.record_use(now),
@@ -302,7 +302,7 @@ impl Session {
             }
         }
         if let Some(owner) = self.owner().filter(|_| !messages.is_empty()) {
-            outcome.to_owner = Some((owner, ToOwner::Said { user: self.user.clone(), attempt: self.attempt(), said: messages }));
+            outcome.to_owner = Some((owner, ToOwner::Messages { user: self.user.clone(), attempt: self.attempt(), messages }));
         }
         outcome
     }
@@ -314,7 +314,7 @@ impl Session {
         }
         (self.tags, self.issued_at) = (tags, issued_at);
         if self.owner().is_some() {
-            self.drift(now);
+            self.detach(now);
         }
     }
 

@@ -149,7 +149,7 @@ impl SessionHandle {
             session.suspend();
         }
         let lease_of = |accepted_by: Owner| self.routes.owners.lease_left(self.shard(), accepted_by.term);
-        let lease_left = session.vouched().filter(|_| session.is_on_lease()).map(lease_of).unwrap_or_default();
+        let lease_left = session.accepting_owner().filter(|_| session.is_on_lease()).map(lease_of).unwrap_or_default();
         let mut output = Output::default();
         // Until its turn, a session behaves as if the shard had no owner.
         let owner = owner.filter(|owner| !session.may_queue_to_reattach(*owner) || self.take_slot());

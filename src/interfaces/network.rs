@@ -92,7 +92,7 @@ pub trait Network: Peers {
     }
 
     /// Becomes `Some` when authenticated members reject this process permanently.
-    fn unheard(&self) -> watch::Receiver<Option<IdentityRejection>> {
+    fn rejection(&self) -> watch::Receiver<Option<IdentityRejection>> {
         watch::channel(None).1
     }
 

@@ -108,19 +108,19 @@ impl DeviceMessage {
 /// From an edge to an owner.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ToOwner {
-    /// Attaches a connection. `said` holds its pending messages. They are applied after a first hello. On a re-attach,
+    /// Attaches a connection. `messages` holds its pending messages. They are applied after a first hello. On a re-attach,
     /// acks come first, so that they are committed before the ledger decides what to offer.
     Attach {
         user: UserId,
         attempt: Attempt,
         attach: Box<Attach>,
-        said: Vec<DeviceMessage>,
+        messages: Vec<DeviceMessage>,
     },
     /// Messages from a connected device, in order.
-    Said {
+    Messages {
         user: UserId,
         attempt: Attempt,
-        said: Vec<DeviceMessage>,
+        messages: Vec<DeviceMessage>,
     },
     /// A connection ended. Includes the device, because the ledger may still have a connection that the actor has
     /// already dropped.
@@ -134,7 +134,7 @@ pub enum ToOwner {
     Posted {
         user: UserId,
         device: DeviceId,
-        said: Vec<DeviceMessage>,
+        messages: Vec<DeviceMessage>,
     },
     Renew(Retired),
     /// A device posted a new token, which extends its connection, if any.
@@ -173,7 +173,7 @@ impl ToOwner {
     pub fn user(&self) -> &UserId {
         match self {
             ToOwner::Attach { user, .. }
-            | ToOwner::Said { user, .. }
+            | ToOwner::Messages { user, .. }
             | ToOwner::Gone { user, .. }
             | ToOwner::Posted { user, .. }
             | ToOwner::NewToken { user, .. }
@@ -186,9 +186,7 @@ impl ToOwner {
     #[must_use]
     pub fn messages(&self) -> &[DeviceMessage] {
         match self {
-            ToOwner::Attach { said: messages, .. } | ToOwner::Said { said: messages, .. } | ToOwner::Posted { said: messages, .. } => {
-                messages
-            }
+            ToOwner::Attach { messages, .. } | ToOwner::Messages { messages, .. } | ToOwner::Posted { messages, .. } => messages,
             ToOwner::Gone { .. } | ToOwner::Renew(_) | ToOwner::NewToken { .. } | ToOwner::RevokeLinks { .. } => &[],
         }
     }
@@ -196,7 +194,7 @@ impl ToOwner {
     /// Adds a transit delay to the age of an attach, and to its idle time.
     #[must_use]
     pub fn after(mut self, delay: Millis) -> ToOwner {
-        if let ToOwner::Attach { attach, said: messages, .. } = &mut self {
+        if let ToOwner::Attach { attach, messages, .. } = &mut self {
             attach.waited = Millis(attach.waited.0.saturating_add(delay.0));
             for message in messages {
                 if let DeviceMessage::Idle(idle) = message {

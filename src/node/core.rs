@@ -195,7 +195,7 @@ impl NodeCore {
                         sso.sign_outs.poll(read.as_ref()).await;
                     }
                 }),
-                runtime.spawn(RejectionFile::of(config, shards.identity()).record(clustered.links.unheard(), recorded)),
+                runtime.spawn(RejectionFile::of(config, shards.identity()).record(clustered.links.rejection(), recorded)),
             ],
             credential_problems,
             rejection,
@@ -307,7 +307,7 @@ impl NodeCore {
     /// Returns a receiver that becomes `Some` when the other members reject this process. A permanent rejection is on
     /// disk by then.
     #[must_use]
-    pub fn unheard(&self) -> watch::Receiver<Option<IdentityRejection>> {
+    pub fn rejection(&self) -> watch::Receiver<Option<IdentityRejection>> {
         self.rejection.clone()
     }
 

@@ -136,7 +136,7 @@ pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>, mo
             Arc::clone(roster),
         ));
     }
-    if let Err(rejection) = until_accepted(&links, core.unheard(), alone_after).await {
+    if let Err(rejection) = until_accepted(&links, core.rejection(), alone_after).await {
         core.end().await;
         return Err(NodeError::from_rejection(rejection, &config.node.data_dir));
     }
@@ -174,7 +174,7 @@ pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>, mo
     }
     let failed = supervisor::spawn(&threads, &core.shards, &links, &core.clustered);
     let catching_up = joining.map(|Joining { progress, .. }| {
-        let failures = CatchUpFailures { removed: links.refused_as_removed(), rejection: core.unheard(), failed: failed.clone() };
+        let failures = CatchUpFailures { removed: links.refused_as_removed(), rejection: core.rejection(), failed: failed.clone() };
         CatchingUp { failures, progress }
     });
     let removed = core.obey(&config.limits);
@@ -294,7 +294,7 @@ async fn until_accepted(
             true => !links.up().is_empty() || (waited >= ACCEPT_TIMEOUT && !links.is_doubted()),
             false => waited >= alone_after,
         };
-        if may_serve && links.unheard().borrow().is_none() {
+        if may_serve && links.rejection().borrow().is_none() {
             return Ok(());
         }
         tokio::time::sleep(POLL_INTERVAL).await;

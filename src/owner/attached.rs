@@ -43,7 +43,7 @@ pub(crate) struct AttachedConnection {
 impl AttachedConnection {
     /// Creates the entry for an attach that is about to be proposed.
     pub fn new(shard: ShardId, request: &AttachRequest) -> AttachedConnection {
-        let AttachRequest { node, sender, term, attempt, attach, said: messages } = request;
+        let AttachRequest { node, sender, term, attempt, attach, messages } = request;
         let idle = messages.iter().find_map(DeviceMessage::idle).unwrap_or_default();
         AttachedConnection {
             connection: attach.connection,

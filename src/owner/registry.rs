@@ -129,14 +129,14 @@ impl Registry {
     pub fn take(&self, node: NodeId, sender: &dyn Fn() -> Arc<dyn EdgeSender>, message: ToOwner) -> Result<(), Vec<Item>> {
         let Some(term) = self.shard_and_term(message.user()).1 else { return reject_when_not_owner(&message) };
         match message {
-            ToOwner::Attach { user, attempt, attach, said: messages } => {
-                let request = AttachRequest { node, sender: sender(), term, attempt: attempt.number, attach: *attach, said: messages };
+            ToOwner::Attach { user, attempt, attach, messages } => {
+                let request = AttachRequest { node, sender: sender(), term, attempt: attempt.number, attach: *attach, messages };
                 self.send(&user, ToUser::Attach(Box::new(request))).map_err(|_| vec![Item::NotNow])
             }
-            ToOwner::Said { user, attempt, said: messages } => {
-                match self.with_mailbox(&user, ToUser::Said { attempt, said: messages }, Mailbox::try_send) {
+            ToOwner::Messages { user, attempt, messages } => {
+                match self.with_mailbox(&user, ToUser::Messages { attempt, messages }, Mailbox::try_send) {
                     Ok(()) => Ok(()),
-                    Err(NotSent::Full(ToUser::Said { said: messages, .. })) => Err(reject_when_full(&messages)),
+                    Err(NotSent::Full(ToUser::Messages { messages, .. })) => Err(reject_when_full(&messages)),
                     // No actor, so no connection of this user.
                     Err(_) => Err(vec![Item::NotNow]),
                 }
@@ -144,7 +144,7 @@ impl Registry {
             ToOwner::Gone { user, device, attempt, departure } => {
                 self.force_send(&user, ToUser::Gone { device, attempt, departure }).map_err(|_| vec![Item::NotNow])
             }
-            ToOwner::Posted { user, device, said: messages } => self.send_if_running(&user, ToUser::Posted { device, said: messages }),
+            ToOwner::Posted { user, device, messages } => self.send_if_running(&user, ToUser::Posted { device, messages }),
             ToOwner::NewToken { user, device, token } => self.send_if_running(&user, ToUser::Renew { device, item: Item::NewToken(token) }),
             ToOwner::RevokeLinks { user, revocation } => self.send_if_running(&user, ToUser::RevokeLinks(Box::new(revocation))),
         }

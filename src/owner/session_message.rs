@@ -74,7 +74,7 @@ mod tests {
             user: user("u1"),
             attempt,
             attach: Box::new(attach("d", 1)),
-            said: vec![DeviceMessage::Ack { ack: with_data, number: 7 }],
+            messages: vec![DeviceMessage::Ack { ack: with_data, number: 7 }],
         };
         let items = vec![
             Item::Welcome { window: session(), at: LedgerTime(9), acks: Vec::new() },

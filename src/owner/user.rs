@@ -84,7 +84,7 @@ impl Handler<ToUser> for User {
         self.was_active = true;
         match message {
             ToUser::Attach(request) => self.handle_attach(*request),
-            ToUser::Said { attempt, said: messages } => self.handle_messages(attempt, messages),
+            ToUser::Messages { attempt, messages } => self.handle_messages(attempt, messages),
             ToUser::Gone { device, attempt, departure } => self.handle_detach(device, attempt, departure),
             ToUser::Call(call) => self.handle_call(*call),
             ToUser::Calls(calls) => calls.into_iter().for_each(|call| self.handle_call(call)),
@@ -95,7 +95,7 @@ impl Handler<ToUser> for User {
                 self.send_output(output);
             }
             ToUser::Notice(notice) => self.handle_notice(*notice),
-            ToUser::Posted { device, said: messages } => self.handle_posted(&device, messages),
+            ToUser::Posted { device, messages } => self.handle_posted(&device, messages),
             ToUser::Renew { device, item } => self.handle_renewal(&device, item),
             ToUser::Disowned => self.handle_shard_lost(),
             ToUser::EdgeLost(node) => self.handle_edge_lost(node),
@@ -140,7 +140,7 @@ impl User {
                 // The caller retries that command, and its later ones must not overtake it.
                 self.reject_queued_calls();
             }
-            let Some(QueuedCommand { command, asker: reply_to }) = self.queue.pop_front() else {
+            let Some(QueuedCommand { command, reply_to }) = self.queue.pop_front() else {
                 // Free the buffer so that an idle user holds no memory for it.
                 self.queue = VecDeque::new();
                 return;
@@ -211,7 +211,7 @@ impl User {
     /// Queues the command that detaches a connection.
     fn queue_detach(&mut self, device: DeviceId, connection: ConnectionId, departure: Departure, tries: u32) {
         let command = Command::Detach { user: self.user.clone(), device: device.clone(), connection, departure };
-        self.queue.push_back(QueuedCommand { command, asker: ReplyTo::Gone { device, connection, departure, tries } });
+        self.queue.push_back(QueuedCommand { command, reply_to: ReplyTo::Gone { device, connection, departure, tries } });
     }
 
     /// Queues a command with the device's latest visibility.
@@ -219,7 +219,7 @@ impl User {
         let Some(attached) = self.attached.get(connection) else { return };
         let visibility = attached.visibility;
         let command = Command::Visible { user: self.user.clone(), device: attached.device.clone(), connection, visibility };
-        self.queue.push_back(QueuedCommand { command, asker: ReplyTo::Visible { connection, visibility, tries } });
+        self.queue.push_back(QueuedCommand { command, reply_to: ReplyTo::Visible { connection, visibility, tries } });
     }
 
     /// Retries a failed detach or visibility command after a backoff.

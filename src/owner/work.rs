@@ -23,7 +23,7 @@ pub enum ToUser {
     /// An edge asks to attach a connection.
     Attach(Box<AttachRequest>),
     /// Messages from one frame of a connected device.
-    Said { attempt: Attempt, said: Vec<DeviceMessage> },
+    Messages { attempt: Attempt, messages: Vec<DeviceMessage> },
     /// A connection ended.
     Gone { device: DeviceId, attempt: Attempt, departure: Departure },
     /// A command from a caller.
@@ -35,7 +35,7 @@ pub enum ToUser {
     /// A fire-and-forget engagement.
     Notice(Box<Notice>),
     /// Messages that a device posted outside its connection.
-    Posted { device: DeviceId, said: Vec<DeviceMessage> },
+    Posted { device: DeviceId, messages: Vec<DeviceMessage> },
     /// A device posted a new token. `item` is forwarded to its connection.
     Renew { device: DeviceId, item: Item },
     /// This node no longer owns the shard.
@@ -58,7 +58,7 @@ pub struct AttachRequest {
     pub attempt: u32,
     pub attach: Attach,
     /// The messages that the device sent and that still await a response.
-    pub said: Vec<DeviceMessage>,
+    pub messages: Vec<DeviceMessage>,
 }
 
 impl std::fmt::Debug for AttachRequest {
@@ -89,16 +89,16 @@ pub struct Notice {
 pub(crate) struct QueuedCommand {
     pub command: Command,
     /// The recipient of the result.
-    pub asker: ReplyTo,
+    pub reply_to: ReplyTo,
 }
 
 /// The result of a proposed command.
 #[derive(Debug)]
 pub struct CommandResult {
     /// The actor's ownership epoch when the command was proposed. It counts how often the node has lost the shard.
-    pub reign: u32,
+    pub epoch: u32,
     /// The recipient of the result.
-    pub asker: ReplyTo,
+    pub reply_to: ReplyTo,
     pub result: Result<Applied, ProposeError>,
 }
 
@@ -171,7 +171,7 @@ pub(crate) struct ReplyGuard {
 }
 
 impl ReplyGuard {
-    /// Creates the guard for a command that is about to be proposed. `epoch` becomes [`CommandResult::reign`].
+    /// Creates the guard for a command that is about to be proposed. `epoch` becomes [`CommandResult::epoch`].
     pub fn new(mailbox: Arc<Mailbox>, epoch: u32, reply_to: ReplyTo) -> ReplyGuard {
         ReplyGuard { mailbox, epoch, reply_to: Some(reply_to) }
     }
@@ -186,7 +186,7 @@ impl ReplyGuard {
             if matches!((&reply_to, &result), (ReplyTo::Call { .. }, Err(ProposeError::Unavailable))) {
                 self.mailbox.record_rejected_call();
             }
-            self.mailbox.send(ToUser::Decided(Box::new(CommandResult { reign: self.epoch, asker: reply_to, result })));
+            self.mailbox.send(ToUser::Decided(Box::new(CommandResult { epoch: self.epoch, reply_to, result })));
         }
     }
 }

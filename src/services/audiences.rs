@@ -151,7 +151,7 @@ pub(crate) async fn attributes(read: &dyn Read) -> Result<AttributeList, ReadErr
     let samples = sample_shards(read, &SampleTopic::Attributes, ATTRIBUTES_SAMPLE_SIZE).await?;
     let known = known_users(&samples);
     // Combining the values takes tens of milliseconds, which would delay the connections of this thread.
-    blocking::run(move || list_shared(samples, known)).await.map_err(|_| ReadError.into())
+    blocking::run(move || list_shared(samples, known)).await.map_err(|_| ReadError)
 }
 
 fn list_shared(samples: Vec<Sample>, known: KnownUsers) -> AttributeList {

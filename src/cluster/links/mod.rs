@@ -278,7 +278,7 @@ impl Network for Links {
         self.shared.admission(Admission::is_admitted)
     }
 
-    fn unheard(&self) -> watch::Receiver<Option<IdentityRejection>> {
+    fn rejection(&self) -> watch::Receiver<Option<IdentityRejection>> {
         self.shared.identity_rejection()
     }
 

@@ -30,7 +30,7 @@ impl Session {
             return output.end(Ending::unavailable());
         }
         self.merged_ids.push(std::mem::replace(&mut self.user, target));
-        self.drift(now);
+        self.detach(now);
     }
 
     pub(super) fn is_revoked_by(&self, revocation: &LinkRevocation) -> bool {

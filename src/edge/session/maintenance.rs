@@ -51,7 +51,7 @@ impl Session {
         }
         self.expire_requests(observed, output);
         match self.stage {
-            Stage::Attached(owner) | Stage::Attaching { owner, .. } if Some(owner) != observed.owner => self.drift(observed.now),
+            Stage::Attached(owner) | Stage::Attaching { owner, .. } if Some(owner) != observed.owner => self.detach(observed.now),
             Stage::Attaching { since, .. } if observed.now >= since + observed.request_timeout() => self.back_off(observed.now),
             _ => {}
         }
@@ -110,12 +110,12 @@ impl Session {
 
     /// Returns the last owner that accepted an attach.
     #[must_use]
-    pub(crate) fn vouched(&self) -> Option<Owner> {
+    pub(crate) fn accepting_owner(&self) -> Option<Owner> {
         self.accepting_owner
     }
 
     /// Detaches from the owner. The session attaches to the next owner immediately.
-    pub(crate) fn drift(&mut self, now: Instant) {
+    pub(crate) fn detach(&mut self, now: Instant) {
         self.is_ownerless = true;
         self.stage = Stage::Detached { retry_at: now };
     }
@@ -126,7 +126,7 @@ impl Session {
         let jitter = xxh3_64(format!("{} {}", self.connection, self.attempt).as_bytes());
         let wait_ms = max_ms / 2 + jitter % (max_ms / 2);
         self.tries = self.tries.saturating_add(1);
-        self.drift(now + Duration::from_millis(wait_ms));
+        self.detach(now + Duration::from_millis(wait_ms));
     }
 
     fn expire_requests(&mut self, observed: &ShardObservation<'_>, output: &mut Output) {
@@ -160,7 +160,7 @@ impl Session {
         }
         // The attach in flight lists these deliveries as open, so the ledger would never offer them again.
         if self.is_attaching() && !mutant!(AttachOutlivesLease) {
-            self.drift(observed.now);
+            self.detach(observed.now);
         }
     }
 }

@@ -198,7 +198,7 @@ impl Session {
             self.held.confirmed(confirm, hold);
             // The attach in flight lists the delivery as open, and restores the holder if the snooze ends first.
             if self.is_attaching() && hold == Hold::Over && !confirm.state.is_settled() {
-                self.drift(context.now);
+                self.detach(context.now);
             }
         }
         // The request has timed out. The client got `unavailable` and will resend it.
@@ -278,7 +278,7 @@ impl Session {
                 }
             }
             // The response to the next attach names the merge target.
-            Action::Close(CloseReason::Merged) if self.is_link() => self.drift(context.now),
+            Action::Close(CloseReason::Merged) if self.is_link() => self.detach(context.now),
             Action::Close(reason) => {
                 self.stage = if *reason == CloseReason::Merged { Stage::Merged } else { Stage::Ended };
                 output.end(Ending::bye(bye(*reason)));

@@ -109,7 +109,7 @@ impl Pending {
     }
 
     /// Returns all pending messages, in order.
-    pub fn said(&self) -> Vec<DeviceMessage> {
+    pub fn messages(&self) -> Vec<DeviceMessage> {
         self.requests.iter().map(|request| request.message.clone()).collect()
     }
 

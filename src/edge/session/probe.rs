@@ -23,7 +23,7 @@ impl Session {
     pub(crate) fn end_probe(&mut self, now: Instant) {
         self.probe_deadline = None;
         if self.stage == Stage::Suspended {
-            self.drift(now);
+            self.detach(now);
         }
     }
 

@@ -81,7 +81,7 @@ impl Fixture {
     }
 
     fn ack(&mut self, name: &str, reference: i64) -> Option<(Owner, ToOwner)> {
-        self.send_request(ClientRequest { said: DeviceMessage::Ack { ack: ack(name), number: 0 }, reference: Some(reference) })
+        self.send_request(ClientRequest { message: DeviceMessage::Ack { ack: ack(name), number: 0 }, reference: Some(reference) })
     }
 
     fn send_request(&mut self, request: ClientRequest) -> Option<(Owner, ToOwner)> {
@@ -93,7 +93,7 @@ impl Fixture {
     /// Returns the last attach.
     fn last_attach(&self) -> (Owner, Attach, Vec<u64>) {
         match &self.to_owner {
-            Some((owner, ToOwner::Attach { attach, said: pending, attempt, .. })) => {
+            Some((owner, ToOwner::Attach { attach, messages: pending, attempt, .. })) => {
                 assert!(self.session.is_current(*attempt));
                 (*owner, Attach::clone(attach), pending.iter().map(number).collect())
             }
@@ -220,7 +220,7 @@ fn stale_attempt_or_term_is_ignored() {
     assert!(!fixture.session.is_current(first));
     let second = fixture.session.attempt();
     assert!(fixture.session.is_current(second) && fixture.session.is_of_term(2) && !fixture.session.is_of_term(1));
-    fixture.session.drift(fixture.now);
+    fixture.session.detach(fixture.now);
     assert!(!fixture.session.is_current(second));
     assert!(fixture.take(vec![offered("a", 1)]).is_empty());
 }
@@ -349,7 +349,7 @@ fn hello_times_out() {
 #[test]
 fn excess_acks_are_rejected_with_their_key() {
     let mut fixture = Fixture::welcomed(&[]);
-    let acks = (0..5).map(|at| ClientRequest { said: DeviceMessage::Ack { ack: ack("a"), number: 0 }, reference: Some(at) });
+    let acks = (0..5).map(|at| ClientRequest { message: DeviceMessage::Ack { ack: ack("a"), number: 0 }, reference: Some(at) });
     let outcome = fixture.session.submit(acks.collect(), fixture.now, 3);
     let rejected: Vec<_> = outcome.refusals.iter().map(|refusal| (refusal.code, refusal.reference, refusal.id.as_deref())).collect();
     assert_eq!(rejected, [(Code::RateLimited, Some(3), Some("a")), (Code::RateLimited, Some(4), Some("a"))]);

@@ -29,7 +29,7 @@ use futures_util::poll;
 use std::time::Duration;
 
 fn send_ack(handle: &Arc<SessionHandle>, name: &str) {
-    let requests = vec![ClientRequest { said: DeviceMessage::Ack { ack: ack(name), number: 0 }, reference: Some(7) }];
+    let requests = vec![ClientRequest { message: DeviceMessage::Ack { ack: ack(name), number: 0 }, reference: Some(7) }];
     assert!(handle.submit(requests).is_empty());
 }
 
@@ -106,7 +106,7 @@ fn attempt(number: u32) -> Attempt {
 
 fn remote_hello(number: u32) -> ToOwner {
     let attach = Attach { connection: remote(1), ..attach("laptop", 1) };
-    ToOwner::Attach { user: user("u1"), attempt: attempt(number), attach: Box::new(attach), said: Vec::new() }
+    ToOwner::Attach { user: user("u1"), attempt: attempt(number), attach: Box::new(attach), messages: Vec::new() }
 }
 
 #[actix_web::test]
@@ -186,13 +186,13 @@ async fn session_follows_owner_to_other_node_and_back() {
     assert_eq!(outbox.kinds().len(), 3);
     send_ack(&handle, "a");
     assert!(
-        matches!(&node.peers.take()[..], [(OTHER, SessionMessage::ToOwner(ToOwner::Said { said: messages, .. }))] if messages.len() == 1)
+        matches!(&node.peers.take()[..], [(OTHER, SessionMessage::ToOwner(ToOwner::Messages { messages, .. }))] if messages.len() == 1)
     );
     // A message from another term triggers a re-attach.
     send_item(attempt.number, 3, Item::Do(Action::CaughtUp));
     until(
         "the session re-attaches",
-        || matches!(&node.peers.take()[..], [(OTHER, SessionMessage::ToOwner(ToOwner::Attach { said: messages, .. }))] if messages.len() == 1),
+        || matches!(&node.peers.take()[..], [(OTHER, SessionMessage::ToOwner(ToOwner::Attach { messages, .. }))] if messages.len() == 1),
     )
     .await;
     assert_eq!(outbox.kinds().len(), 3);
@@ -267,7 +267,7 @@ async fn attach_is_retried_until_owner_is_reachable() {
     node.peers.come_up();
     until(
         "the attach is sent",
-        || matches!(&node.peers.take()[..], [(OTHER, SessionMessage::ToOwner(ToOwner::Attach { said: messages, .. }))] if messages.len() == 1),
+        || matches!(&node.peers.take()[..], [(OTHER, SessionMessage::ToOwner(ToOwner::Attach { messages, .. }))] if messages.len() == 1),
     )
     .await;
 }
@@ -303,12 +303,13 @@ async fn remote_connection_is_served_like_local() {
     assert_eq!((welcome.attempt, welcome.shard, welcome.term), (attempt(1), SHARD, 1));
     assert!(matches!(&welcome.items[..], [Item::Welcome { .. }, Item::Do(Action::Offer(_))]));
     let messages = vec![DeviceMessage::Ack { ack: ack("a"), number: 5 }];
-    node.receive(ToOwner::Said { user: user("u1"), attempt: attempt(1), said: messages });
+    node.receive(ToOwner::Messages { user: user("u1"), attempt: attempt(1), messages });
     assert!(matches!(&node.next_sent().await.items[..], [Item::Answer { number: 5, .. }]));
     let notice = node.registry.notice(user("u1"), engagement("flash"), Payload("1".into()), Targets::All);
     assert_eq!(notice.await, Ok(1));
     assert!(matches!(&node.next_sent().await.items[..], [Item::Notice { .. }]));
-    let hide = || ToOwner::Posted { user: user("u1"), device: device("laptop"), said: vec![DeviceMessage::Visible(Visibility::Hidden)] };
+    let hide =
+        || ToOwner::Posted { user: user("u1"), device: device("laptop"), messages: vec![DeviceMessage::Visible(Visibility::Hidden)] };
     node.receive(hide());
     assert_eq!(node.next_sent().await.items, [Item::Visible(Visibility::Hidden)]);
     let token = NewToken { expires_at_ms: 9, tags: Tags::default(), issued_at: 7 };
@@ -368,7 +369,7 @@ async fn post_fails_without_reachable_owner() {
         node.sessions.post(ToOwner::Posted {
             user: user("u1"),
             device: device("phone"),
-            said: vec![DeviceMessage::Visible(Visibility::Hidden)],
+            messages: vec![DeviceMessage::Visible(Visibility::Hidden)],
         })
     };
     assert_eq!(post(), Ok(()));
@@ -453,7 +454,7 @@ async fn acks_follow_hello_but_precede_reattach() {
     let with_ack = |message: ToOwner, greeting: Greeting| match message {
         ToOwner::Attach { user, attempt, attach, .. } => {
             let messages = vec![DeviceMessage::Ack { ack: ack("a"), number: 0 }];
-            ToOwner::Attach { user, attempt, attach: Box::new(Attach { greeting, ..*attach }), said: messages }
+            ToOwner::Attach { user, attempt, attach: Box::new(Attach { greeting, ..*attach }), messages }
         }
         other => other,
     };
@@ -473,7 +474,7 @@ async fn unowned_shard_is_not_served() {
     node.registry.disowned(SHARD);
     node.receive(remote_hello(1));
     assert_eq!(node.next_sent().await.items, [Item::NotNow]);
-    node.receive(ToOwner::Said { user: user("u1"), attempt: attempt(1), said: vec![DeviceMessage::Visible(Visibility::Hidden)] });
+    node.receive(ToOwner::Messages { user: user("u1"), attempt: attempt(1), messages: vec![DeviceMessage::Visible(Visibility::Hidden)] });
     assert_eq!(node.next_sent().await.items, [Item::NotNow]);
     assert!(node.ledger.commands().is_empty() && node.registry.actor_count() == 0);
 }

@@ -250,7 +250,7 @@ impl Poster {
     }
 
     fn send_device_message(&self, user: UserId, message: DeviceMessage) -> PendingResponse {
-        self.send_to_owner(ToOwner::Posted { user, device: self.device.clone(), said: vec![message] })
+        self.send_to_owner(ToOwner::Posted { user, device: self.device.clone(), messages: vec![message] })
     }
 
     fn send_to_owner(&self, message: ToOwner) -> PendingResponse {

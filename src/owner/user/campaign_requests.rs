@@ -20,7 +20,7 @@ impl User {
             return output.send(request.attempt.connection, Item::NotTaken { number: request.number });
         }
         let command = Command::Request { user: self.user.clone(), device: attached.device.clone(), id: request.id.clone() };
-        self.queue.push_back(QueuedCommand { command, asker: ReplyTo::Request(request) });
+        self.queue.push_back(QueuedCommand { command, reply_to: ReplyTo::Request(request) });
     }
 
     pub(super) fn respond_to_request(&self, output: &mut StepOutput, request: &CampaignRequest, reply: RequestReply) {

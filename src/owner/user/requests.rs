@@ -31,7 +31,7 @@ impl User {
         if !self.attached.add(AttachedConnection::new(self.mailbox.shard, &request)) {
             return;
         }
-        let AttachRequest { attach, said: mut messages, .. } = request;
+        let AttachRequest { attach, mut messages, .. } = request;
         let idle = messages.iter().find_map(DeviceMessage::idle);
         messages.retain(|message| message.idle().is_none());
         let response = if attach.greeting == Greeting::Hello { AttachResponse::Welcome } else { AttachResponse::Resumed };
@@ -40,7 +40,7 @@ impl User {
             Some(idle) => Command::AttachWithUse { user: self.user.clone(), attach, idle },
             None => Command::Attach { user: self.user.clone(), attach },
         };
-        let attach = QueuedCommand { command, asker: ReplyTo::Attach { attempt, word: response } };
+        let attach = QueuedCommand { command, reply_to: ReplyTo::Attach { attempt, word: response } };
         match response {
             AttachResponse::Welcome if free_slots == 0 => {
                 self.send_item(attempt, Item::Refused { why: AttachRefused::Overloaded, acks: Vec::new() })
@@ -77,7 +77,7 @@ impl User {
                         continue;
                     };
                     let reply_to = ReplyTo::Device { attempt, device: device.clone(), number };
-                    self.queue_or_reject(&mut output, QueuedCommand { command, asker: reply_to });
+                    self.queue_or_reject(&mut output, QueuedCommand { command, reply_to });
                 }
             }
         }
@@ -86,7 +86,7 @@ impl User {
 
     /// Queues an ack or dismiss, or rejects it if the queue is full.
     fn queue_or_reject(&mut self, output: &mut StepOutput, queued: QueuedCommand) {
-        match queued.asker {
+        match queued.reply_to {
             ReplyTo::Device { attempt, number, .. } if self.queue_is_full() => output.send(attempt.connection, Item::NotTaken { number }),
             _ => self.queue.push_back(queued),
         }
@@ -99,7 +99,7 @@ impl User {
             return;
         }
         let command = Command::Defer { user: self.user.clone(), device: device.clone(), connection, defer };
-        self.queue.push_back(QueuedCommand { command, asker: ReplyTo::Nobody });
+        self.queue.push_back(QueuedCommand { command, reply_to: ReplyTo::Nobody });
     }
 
     /// Queues a use. It has the latest visibility, because that change may still wait for an earlier one.
@@ -112,7 +112,7 @@ impl User {
         let Some(attached) = self.attached.get(connection) else { return };
         let command =
             Command::Used { user: self.user.clone(), device: attached.device.clone(), connection, visibility: attached.visibility };
-        self.queue.push_back(QueuedCommand { command, asker: ReplyTo::Used(attempt) });
+        self.queue.push_back(QueuedCommand { command, reply_to: ReplyTo::Used(attempt) });
     }
 
     fn set_visibility(&mut self, connection: ConnectionId, visibility: Visibility) {
@@ -159,7 +159,7 @@ impl User {
     /// Fails the commands of callers that have not been proposed yet. Other commands stay queued.
     pub(super) fn reject_queued_calls(&mut self) {
         for queued in std::mem::take(&mut self.queue) {
-            if let ReplyTo::Call { answer: responder, .. } = queued.asker {
+            if let ReplyTo::Call { answer: responder, .. } = queued.reply_to {
                 // The caller may be gone.
                 let _ = responder.send(Err(CallError::Unavailable));
             } else {
@@ -178,7 +178,7 @@ impl User {
         if mutant!(WithdrawBeforeCommit) && matches!(command, Command::Withdraw { .. }) {
             let ended = EndState { state: State::Withdrawn, reason: Some(Reason::Publisher), step: 0 };
             let _ = responder.send(Ok(Applied { at: self.last_at, reply: Reply::Withdraw(Some(ended)), effects: Vec::new() }));
-            return self.queue.push_back(QueuedCommand { command, asker: ReplyTo::Nobody });
+            return self.queue.push_back(QueuedCommand { command, reply_to: ReplyTo::Nobody });
         }
         let device = match &command {
             Command::Ack { by, ack, .. } => Some(PostingDevice { device: by.device.clone(), is_dismiss: ack.is_dismiss }),
@@ -187,7 +187,7 @@ impl User {
             }
             _ => None,
         };
-        self.queue.push_back(QueuedCommand { command, asker: ReplyTo::Call { device, answer: responder } });
+        self.queue.push_back(QueuedCommand { command, reply_to: ReplyTo::Call { device, answer: responder } });
     }
 
     pub(super) fn handle_posted(&mut self, device: &DeviceId, messages: Vec<DeviceMessage>) {
@@ -262,7 +262,7 @@ impl User {
     fn record_notice_outcome(&mut self, id: EngagementId, device: DeviceId, outcome: NoticeOutcome) {
         if !self.queue_is_full() {
             let command = Command::Notice { user: self.user.clone(), id, device: Some(device), outcome };
-            self.queue.push_back(QueuedCommand { command, asker: ReplyTo::Nobody });
+            self.queue.push_back(QueuedCommand { command, reply_to: ReplyTo::Nobody });
         }
     }
 }

@@ -17,7 +17,7 @@ use crate::owner::work::{AttachResponse, CommandResult, PostingDevice, ReplyTo};
 
 impl User {
     pub(super) fn handle_result(&mut self, command_result: CommandResult, context: &mut Context<Self>) {
-        let CommandResult { reign: epoch, asker: reply_to, result } = command_result;
+        let CommandResult { epoch, reply_to, result } = command_result;
         if epoch != self.epoch {
             return handle_stale_result(reply_to, result);
         }

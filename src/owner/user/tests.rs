@@ -51,7 +51,7 @@ fn summary(command: &Command) -> String {
 }
 
 fn ack_request(name: &str, reference: i64) -> ClientRequest {
-    ClientRequest { said: DeviceMessage::Ack { ack: ack(name), number: 0 }, reference: Some(reference) }
+    ClientRequest { message: DeviceMessage::Ack { ack: ack(name), number: 0 }, reference: Some(reference) }
 }
 
 #[actix_web::test]
@@ -139,7 +139,7 @@ async fn page_view_may_wait_but_a_reattach_or_handover_may_not() {
     tokio::time::pause();
     let node = TestNode::new(FakeLedger::accepting_all());
     let proposed = async |count: usize| until("the command is proposed", || node.ledger.commands().len() == count).await;
-    let send = |handle, said| send_requests(handle, vec![ClientRequest { said, reference: None }]);
+    let send = |handle, message| send_requests(handle, vec![ClientRequest { message, reference: None }]);
     let defer = DeviceMessage::Defer(Defer::new(Key { id: engagement("a"), window: window("w1") }, 1));
     let (_, phone) = node.connect(attach("phone", 1));
     proposed(1).await;

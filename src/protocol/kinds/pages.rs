@@ -102,7 +102,7 @@ mod tests {
         let cases: Vec<(String, Option<String>)> = serde_json::from_str(include_str!("where-cases.json")).expect("the cases are valid");
         for (pattern, expected) in cases {
             let payload = json!({"kind": "banner", "title": "A", "where": pattern});
-            assert!(matches!(super::super::read(&payload), Some(Ok(_))), "{pattern:?} is accepted");
+            assert!(matches!(super::super::read(&payload, &[]), Some(Ok(_))), "{pattern:?} is accepted");
             let warnings = unmatchable(&payload);
             match expected {
                 Some(words) => assert!(warnings.len() == 1 && warnings[0].must.contains(&words), "{pattern:?}: {warnings:?}"),

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{BuiltInView, answer_names, misspelt, read, reordered, replaced};
+use super::{BuiltInView, Fault, answer_names, misspelt, reordered, replaced};
 use crate::ledger::model::engagement::SettleOn;
 
 fn read(payload: &Value) -> Option<Result<BuiltInView, Vec<Fault>>> {

@@ -5,15 +5,14 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
-use openraft::ReadPolicy;
 use openraft::errors::{ClientWriteError, RaftError};
 use tokio::sync::{Semaphore, watch};
 use tokio::task::AbortHandle;
 
 use super::changes::ChangeError;
 use super::raft_group::{Common, GroupState, RaftGroup, Source};
+use crate::interfaces::ProposeError;
 use crate::interfaces::peers::NodeId;
-use crate::interfaces::{ProposeError, ReadError};
 use crate::shard::error::ShardError;
 use crate::shard::machine::Applied;
 use crate::shard::replication::members::Members;
@@ -81,6 +80,13 @@ impl MetaGroup {
         self.leading.borrow().is_some()
     }
 
+    /// Whether this node is the leader, and a quorum confirms that within `timeout`.
+    #[cfg(test)]
+    pub(crate) async fn is_confirmed_leader(&self, timeout: Duration) -> bool {
+        let confirmed = self.core.raft.ensure_linearizable(openraft::ReadPolicy::ReadIndex);
+        matches!(tokio::time::timeout(timeout, confirmed).await, Ok(Ok(_)))
+    }
+
     /// The term in which this node leads, set once it has applied an entry of that term.
     #[must_use]
     pub(crate) fn leading(&self) -> watch::Receiver<Option<u64>> {
@@ -91,19 +97,6 @@ impl MetaGroup {
     #[must_use]
     pub fn applied(&self) -> watch::Receiver<u64> {
         self.applied.clone()
-    }
-
-    /// Waits until this node has applied everything committed before the call. Works only on the leader.
-    ///
-    /// # Errors
-    /// Returns [`ReadError`] if this node is not the leader, or a quorum does not confirm it in time.
-    #[cfg(test)]
-    pub(crate) async fn linearize(&self, timeout: Duration) -> Result<(), ReadError> {
-        let linearized = self.core.raft.ensure_linearizable(ReadPolicy::ReadIndex);
-        match tokio::time::timeout(timeout, linearized).await {
-            Ok(Ok(_)) => Ok(()),
-            Ok(Err(_)) | Err(_) => Err(ReadError),
-        }
     }
 
     /// The members, or `None` if this node knows of none.

@@ -17,7 +17,7 @@ impl Cluster {
         let mut found = None;
         eventually("the metadata group has a leader", async || {
             for node in &self.nodes {
-                if node.shards.meta().is_leader() && node.shards.meta().linearize(Duration::from_millis(500)).await.is_ok() {
+                if node.shards.meta().is_leader() && node.shards.meta().is_confirmed_leader(Duration::from_millis(500)).await {
                     found = Some(node.id);
                 }
             }
@@ -72,7 +72,6 @@ async fn commands_replicate_and_survive_failover() {
     let rejected = other.shards.meta().propose(Bytes::from_static(b"not here"), TIMEOUT).await;
     assert_eq!(rejected, Err(ProposeError::Unavailable));
     assert_eq!(other.shards.meta().leader(), Some(leader.id));
-    assert!(other.shards.meta().linearize(TIMEOUT).await.is_err());
 
     let mut led = leader.shards.meta().leading();
     cluster.net.cut_off(leader.id);

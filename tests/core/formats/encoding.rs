@@ -142,7 +142,7 @@ fn edge_to_owner_messages_round_trip() {
     let (user, device) = (harness.user.clone(), DeviceId::parse("phone").unwrap());
     let key = Key { id: id(), window: window() };
     let ack = Ack::new(id(), window(), 2, data());
-    let said = vec![
+    let messages = vec![
         DeviceMessage::Ack { ack: ack.clone(), number: 1 },
         DeviceMessage::dismiss(key.clone(), None),
         DeviceMessage::Visible(Visibility::Hidden),
@@ -151,16 +151,16 @@ fn edge_to_owner_messages_round_trip() {
     let attempt = Attempt { connection: harness.hello("phone").connection, number: 2 };
     for greeting in [Greeting::Hello, Greeting::Again { window: Some(window()), steps: vec![0, 100], is_caught_up: false }] {
         let attach = Attach { greeting, acks: vec![ack.clone()], open: vec![key.clone()], ..harness.hello("phone") };
-        assert_round_trip(&ToOwner::Attach { user: user.clone(), attempt, attach: Box::new(attach), said: said.clone() });
+        assert_round_trip(&ToOwner::Attach { user: user.clone(), attempt, attach: Box::new(attach), messages: messages.clone() });
     }
-    assert_round_trip(&ToOwner::Said { user: user.clone(), attempt, said: said.clone() });
+    assert_round_trip(&ToOwner::Messages { user: user.clone(), attempt, messages: messages.clone() });
     assert_round_trip(&ToOwner::Gone {
         user: user.clone(),
         device: DeviceId::parse("phone").unwrap(),
         attempt,
         departure: Departure::Lost,
     });
-    assert_round_trip(&ToOwner::Posted { user: user.clone(), device: device.clone(), said });
+    assert_round_trip(&ToOwner::Posted { user: user.clone(), device: device.clone(), messages });
     assert_round_trip(&ToOwner::NewToken { user, device, token: new_token() });
 }
 

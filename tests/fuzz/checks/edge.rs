@@ -99,7 +99,7 @@ mod tests {
         let attempt = Attempt { connection: connection(1), number: 2 };
         let mut with_data = ack("a");
         with_data.data = Some(Payload("{\"a\":1}".into()));
-        let said = vec![
+        let messages = vec![
             DeviceMessage::Ack { ack: with_data, number: 7 },
             DeviceMessage::dismiss(Key { id: ack("b").id, window: ack("b").window }, None),
             DeviceMessage::Visible(Visibility::Hidden),
@@ -113,10 +113,10 @@ mod tests {
             Item::Notice { id: EngagementId::parse("flash").unwrap(), payload: Payload("[]".into()), at: LedgerTime(1) },
             Item::NotNow,
         ];
-        let attached = ToOwner::Attach { user: user.clone(), attempt, attach: Box::new(attach("d", 1)), said: said.clone() };
+        let attached = ToOwner::Attach { user: user.clone(), attempt, attach: Box::new(attach("d", 1)), messages: messages.clone() };
         let samples = vec![
             ("attach", SessionMessage::ToOwner(attached).encode()),
-            ("posted", SessionMessage::ToOwner(ToOwner::Posted { user: user.clone(), device: device.clone(), said }).encode()),
+            ("posted", SessionMessage::ToOwner(ToOwner::Posted { user: user.clone(), device: device.clone(), messages }).encode()),
             ("gone", SessionMessage::ToOwner(ToOwner::Gone { user, device, attempt, departure: Departure::Lost }).encode()),
             ("to_edge", SessionMessage::ToEdge(ToEdge { attempt, shard: ShardId(3), term: 4, items }).encode()),
         ];

@@ -261,7 +261,7 @@ async fn start_and_serve(spec: NodeSpec, messages: UnboundedReceiver<Message>) -
     let inner = Rc::new(NodeCore::start(foundation, joining.as_ref()).await?);
     // The first node starts as with `join --expect`, which listens for former peers before the run begins.
     let alone_after_us = if address.run == 1 { 0 } else { FORMER_PEERS_WAIT_US };
-    if let Err(reason) = net.wait_until_accepted((inner.shards.node_id(), address.machine), inner.unheard(), alone_after_us).await {
+    if let Err(reason) = net.wait_until_accepted((inner.shards.node_id(), address.machine), inner.rejection(), alone_after_us).await {
         Arc::clone(&inner.shards).stop().await;
         return Ok(Exit::Unheard(reason));
     }
@@ -296,7 +296,7 @@ pub async fn http_handler(inner: &NodeCore) -> Rc<dyn Handler> {
 }
 
 async fn serve_until_exit(inner: &NodeCore, config: &Config, is_stopped: oneshot::Receiver<()>) -> Exit {
-    let (mut removed, mut rejection) = (inner.obey(&config.limits), inner.unheard());
+    let (mut removed, mut rejection) = (inner.obey(&config.limits), inner.rejection());
     let failed = async {
         while inner.shards.is_sound() {
             tokio::time::sleep(HEALTH_CHECK_INTERVAL).await;

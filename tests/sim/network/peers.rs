@@ -159,7 +159,7 @@ impl Network for SimPeers {
         self.net.is_admitted(self.me)
     }
 
-    fn unheard(&self) -> watch::Receiver<Option<IdentityRejection>> {
+    fn rejection(&self) -> watch::Receiver<Option<IdentityRejection>> {
         self.rejection.subscribe()
     }
 

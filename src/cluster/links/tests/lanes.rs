@@ -4,6 +4,7 @@ use bytes::Bytes;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt as _, StreamExt as _};
 
+use super::super::config::LaneLimit;
 use super::super::*;
 use super::support::{Forged, KEEP, LONG, Node, SOON, config, pair, reserve_port, skip_long_timeout, until};
 

@@ -121,8 +121,8 @@ async fn linked_node_that_lost_entries_stops() {
         leader_node.links.know(NodeId(lost), lost_node.address.to_string());
         leader_node.until_linked(lost).await;
         leader_node.links.reject_rolled_back(NodeId(lost));
-        until("the rejection", || *lost_node.links.unheard().borrow() == Some(IdentityRejection::DiskWentBack)).await;
-        assert_eq!(*leader_node.links.unheard().borrow(), None);
+        until("the rejection", || *lost_node.links.rejection().borrow() == Some(IdentityRejection::DiskWentBack)).await;
+        assert_eq!(*leader_node.links.rejection().borrow(), None);
     }
 }
 
@@ -141,9 +141,9 @@ async fn copy_that_overtook_its_original_is_rejected() {
         let (copy, member) = (Node::start(copy), Node::start(member));
         copy.links.know(member_id, if does_copy_dial { member.address } else { reserve_port() }.to_string());
         member.links.know(copy_id, if does_copy_dial { reserve_port() } else { copy.address }.to_string());
-        until("the rejection", || *copy.links.unheard().borrow() == Some(IdentityRejection::DiskWentBack)).await;
+        until("the rejection", || *copy.links.rejection().borrow() == Some(IdentityRejection::DiskWentBack)).await;
         assert!(!copy.links.is_heard() && member.watcher.0.lock().unwrap().is_empty());
-        assert_eq!((disks.last_seen(copy_id), member.links.unheard().borrow().clone()), (Some(original), None));
+        assert_eq!((disks.last_seen(copy_id), member.links.rejection().borrow().clone()), (Some(original), None));
     }
 }
 
@@ -176,7 +176,7 @@ async fn linked_node_stops_only_for_a_caller_with_a_valid_disk() {
 
         let caller = diverged(caller_id, &[2]);
         caller.links.know(NodeId(2), member.address.to_string());
-        let stopped = || [&caller, &member].map(|node| node.links.unheard().borrow().is_some());
+        let stopped = || [&caller, &member].map(|node| node.links.rejection().borrow().is_some());
         until("a node to stop", || stopped().contains(&true)).await;
         assert_eq!(stopped(), [is_caller_outdated, !is_caller_outdated], "caller {caller_id}");
     }
@@ -197,7 +197,7 @@ async fn lone_node_stops_only_for_authenticated_callers() {
         config.disks.ask_if_only_member(move || Some(OnlyMember { last_node: NodeId(1), is_restored }));
         let node = Node::start(config);
         rejected_by(&caller, node.address).await;
-        assert_eq!(*node.links.unheard().borrow(), expected, "{caller:?}");
+        assert_eq!(*node.links.rejection().borrow(), expected, "{caller:?}");
     }
 }
 
@@ -220,8 +220,8 @@ async fn retrying_copy_is_logged_once_on_each_side() {
     let (one, _two) = pair().await;
     let copy = Node::start(tuned(2));
     copy.links.know(NodeId(1), one.address.to_string());
-    let mut unheard = copy.links.unheard();
-    tokio::time::timeout(SOON, unheard.wait_for(Option::is_some)).await.unwrap().unwrap();
+    let mut rejection = copy.links.rejection();
+    tokio::time::timeout(SOON, rejection.wait_for(Option::is_some)).await.unwrap().unwrap();
     assert!(one.links.refused_count(LinkRejection::RunsElsewhere) > 1);
     for line in
         ["a second process claims to be this member", "peer rejected this node: another process with the same identity is already running"]
@@ -239,12 +239,12 @@ async fn copy_is_notified_and_the_original_is_unaffected() {
         let (one, two) = if copied == 2 { (one, two) } else { (two, one) };
         let copy = Node::start(tuned(copied));
         copy.links.know(NodeId(member), one.address.to_string());
-        let mut unheard = copy.links.unheard();
-        let why = tokio::time::timeout(SOON, unheard.wait_for(Option::is_some)).await.unwrap().unwrap().clone();
+        let mut rejection = copy.links.rejection();
+        let why = tokio::time::timeout(SOON, rejection.wait_for(Option::is_some)).await.unwrap().unwrap().clone();
         assert_eq!(why, Some(IdentityRejection::RunsElsewhere { address: two.address.to_string() }));
         assert!(copy.links.up().is_empty());
         assert_eq!(one.links.up()[0].link, 1, "the member keeps its link");
-        assert_eq!(*two.links.unheard().borrow(), None);
+        assert_eq!(*two.links.rejection().borrow(), None);
     }
 }
 

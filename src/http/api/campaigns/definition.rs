@@ -250,7 +250,7 @@ mod tests {
     }
 
     fn parse(body: &Body) -> CampaignSpec {
-        read(&serde_json::to_vec(body).unwrap(), &EngagementId::parse("nps").unwrap()).unwrap().0
+        read(&serde_json::to_vec(body).unwrap(), &EngagementId::parse("nps").unwrap(), &[]).unwrap().0
     }
 
     fn response(spec: CampaignSpec) -> Value {

@@ -38,7 +38,7 @@ impl SlowAttaches {
                 self.connections.insert(attach.connection);
                 true
             }
-            ToOwner::Attach { attempt, .. } | ToOwner::Said { attempt, .. } | ToOwner::Gone { attempt, .. } => {
+            ToOwner::Attach { attempt, .. } | ToOwner::Messages { attempt, .. } | ToOwner::Gone { attempt, .. } => {
                 self.connections.contains(&attempt.connection)
             }
             _ => false,
