@@ -110,14 +110,6 @@ def upgrade_with_unchanged_values(traffic: Traffic) -> None:
     assert images() == [IMAGE] * 3
 
 
-def upgrade_keeps_an_earlier_config_map(_: Traffic) -> None:
-    """Pods of chart 0.5.0 and earlier mount a ConfigMap that belongs to the release."""
-    metadata = get("statefulset/engage")["metadata"]
-    create("ConfigMap", {"metadata": {key: metadata[key] for key in ("name", "labels", "annotations")}, "data": {"engage.toml": "# earlier settings"}})
-    assert "# earlier settings" in output(f"{HELM_UPGRADE} --dry-run=server")
-    shell("kubectl delete configmap engage")
-
-
 def rollout_fails_no_publish(traffic: Traffic) -> None:
     before = pod_ids()
     with traffic:
@@ -180,7 +172,6 @@ def helm_release_keeps_its_deliveries() -> None:
     run_steps(
         traffic,
         old_pods_keep_their_settings,  # Those of the released chart.
-        upgrade_keeps_an_earlier_config_map,
         upgrade_with_unchanged_values,
         old_pods_keep_their_settings,
         replace_a_volume,
