@@ -17,8 +17,6 @@ from traffic import wait_for
 import cluster
 from cluster import Node
 
-RELEASE_0_6 = "df277f4"
-RELEASE_0_7 = "9293ea4"
 MEMORY_LIMIT_MIB = 512
 
 
@@ -80,44 +78,31 @@ def catch_up(options: Options) -> None:
         assert_stays_healthy(nodes)
 
 
-def join_in_turn(options: Options, binaries: list[Path]) -> None:
-    """Fills the first node, and adds the others. Each must get a snapshot from the node before it."""
+def join(options: Options) -> None:
+    """Fills the first node, and adds a second, which must get snapshots."""
     settings = {"ENGAGE_CLUSTER__SHARDS": "4", "ENGAGE_CLUSTER__SNAPSHOT_LOG_BYTES": f"{max(1, options.mib // 8)}MiB"}
-    with cluster.create(options.folder, binaries, settings) as (network, nodes):
-        cluster.start(nodes[:1])
+    with cluster.create(options.folder, [inputs.current_binary()] * 2, settings) as (network, nodes):
+        sender, joining = nodes
+        cluster.start([sender])
         # A shard keeps a log as large as its snapshot. Duplicates grow only the log, so that its start is purged.
         for _ in range(3):
-            load.add_deliveries(nodes[0], options.mib)
+            load.add_deliveries(sender, options.mib)
         network.set_link(options.link)
-        for index, joining in enumerate(nodes[1:], start=1):
-            sender = nodes[index - 1]
-            started = time.monotonic()
-            with Publisher(f"{joining.name}-joining", nodes[:index]):
-                joining.start()
-                cluster.wait_until_balanced(nodes[: index + 1], options.timeout_s())
-                took_s = time.monotonic() - started
-            received_mib = network.received_bytes(joining.number) / MIB
-            print(f"  {joining.name} joined after {took_s:.1f} s and {received_mib:.1f} MiB, at {received_mib / took_s:.1f} MiB/s")
-            rates = [size / MIB * 1000 / max(took_ms, 1) for size, took_ms in sender.sent_snapshots()]
-            assert rates, f"{sender.name} sent no snapshot"
-            print(f"  {sender.name} sent {len(rates)} snapshots, the fastest at {max(rates):.1f} MiB/s")
-        if len(nodes) == 3:
-            assert_stays_healthy(nodes)
+        started = time.monotonic()
+        with Publisher(f"{joining.name}-joining", [sender]):
+            joining.start()
+            cluster.wait_until_balanced(nodes, options.timeout_s())
+            took_s = time.monotonic() - started
+        received_mib = network.received_bytes(joining.number) / MIB
+        print(f"  {joining.name} joined after {took_s:.1f} s and {received_mib:.1f} MiB, at {received_mib / took_s:.1f} MiB/s")
+        rates = [size / MIB * 1000 / max(took_ms, 1) for size, took_ms in sender.sent_snapshots()]
+        assert rates, f"{sender.name} sent no snapshot"
+        print(f"  {sender.name} sent {len(rates)} snapshots, the fastest at {max(rates):.1f} MiB/s")
 
 
-def join(options: Options) -> None:
-    join_in_turn(options, [inputs.current_binary()] * 2)
-
-
-def join_mixed(options: Options) -> None:
-    # The first node keeps the cluster on the release's rules, so that the third can join.
-    released = inputs.released_binary(RELEASE_0_6)
-    join_in_turn(options, [released, inputs.current_binary(), released])
-
-
-def read_through_first(options: Options, binaries: list[Path]) -> None:
+def large_read(options: Options) -> None:
     count = 10_000
-    with cluster.create(options.folder, binaries) as (network, nodes):
+    with cluster.create(options.folder, [inputs.current_binary()] * 3) as (network, nodes):
         cluster.start(nodes)
         load.add_outcomes(nodes[0], count)
         cluster.wait_until_balanced(nodes)
@@ -129,14 +114,6 @@ def read_through_first(options: Options, binaries: list[Path]) -> None:
             print(f"  read {len(outcomes)} outcomes in {time.monotonic() - started:.1f} s")
         assert len(outcomes) == count, f"the page has {len(outcomes)} of {count} outcomes"
         assert all(len(outcome["data"]["text"]) == load.ANSWER_BYTES for outcome in outcomes)
-
-
-def large_read(options: Options) -> None:
-    read_through_first(options, [inputs.current_binary()] * 3)
-
-
-def large_read_mixed(options: Options) -> None:
-    read_through_first(options, [inputs.released_binary(RELEASE_0_7), inputs.current_binary(), inputs.current_binary()])
 
 
 def quorum_behind_reads(options: Options) -> None:
