@@ -20,9 +20,9 @@ def current_binary() -> Path:
     return binary.resolve()
 
 
-def released_binary(commit: str = RELEASED) -> Path:
+def released_binary() -> Path:
     """Returns the binary of the release. See "Released binaries" in tests/released/README.md."""
-    name = f"engage-{commit}"
+    name = f"engage-{RELEASED}"
     source = os.environ.get("ENGAGE_RELEASED")
     binary = Path(source, name) if source and source != "build" else CACHE / name
     if binary.is_file():
@@ -33,7 +33,7 @@ def released_binary(commit: str = RELEASED) -> Path:
     CACHE.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=CACHE) as scratch:
         if source == "build":
-            export_released(Path(scratch), commit=commit)
+            export_released(Path(scratch))
             subprocess.run(["cargo", "build", "--release", "--locked", "--bin", "engage", "--target-dir", "target"], cwd=scratch, check=True)
             built = Path(scratch, "target/release/engage")
         else:
@@ -43,8 +43,8 @@ def released_binary(commit: str = RELEASED) -> Path:
         return built.rename(binary)
 
 
-def export_released(folder: Path, *paths: str, commit: str = RELEASED) -> None:
+def export_released(folder: Path, *paths: str) -> None:
     """Writes the release's version of the paths, or of all files, to the folder."""
     folder.mkdir(parents=True, exist_ok=True)
-    archive = subprocess.run(["git", "archive", commit, *paths], cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout
+    archive = subprocess.run(["git", "archive", RELEASED, *paths], cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout
     subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
