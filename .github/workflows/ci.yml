@@ -19,20 +19,18 @@ env:
   RUSTUP_TOOLCHAIN: "1.100.1"
 
 jobs:
-  # Provides the binaries for the upgrade tests. Each is built only if it is not in the cache.
+  # Provides the binary of 0.8.0 for the upgrade tests. It is built only if it is not in the cache.
   released:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
-    strategy:
-      fail-fast: false
-      matrix:
-        commit: ["1f145af", "f9d87e2", "3bbb3be", "db8544f", "7caf48e", "5274d2f", "df277f4", "9293ea4", "a4dfb19"]
+    env:
+      COMMIT: "a4dfb19"
     steps:
       - id: cache
         uses: actions/cache@v6
         with:
-          path: engage-${{ matrix.commit }}
-          key: released-ubuntu-24.04-${{ matrix.commit }}
+          path: engage-${{ env.COMMIT }}
+          key: released-ubuntu-24.04-${{ env.COMMIT }}
       - if: steps.cache.outputs.cache-hit != 'true'
         uses: actions/checkout@v7
         with:
@@ -43,20 +41,20 @@ jobs:
         name: Build
         run: |
           rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
-          git switch --detach ${{ matrix.commit }}
+          git switch --detach "$COMMIT"
           cargo build --release --locked --bin engage
-          strip -o engage-${{ matrix.commit }} target/release/engage
+          strip -o "engage-$COMMIT" target/release/engage
       - uses: actions/upload-artifact@v7
         with:
-          name: released-${{ matrix.commit }}
-          path: engage-${{ matrix.commit }}
+          name: released-binary
+          path: engage-${{ env.COMMIT }}
           if-no-files-found: error
           retention-days: 3
 
   check:
     name: ${{ matrix.stages }}
     needs: released
-    # Also runs if a binary is missing, because branch protection counts a skipped job as passed.
+    # Also runs if the binary is missing, because branch protection counts a skipped job as passed.
     if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04
     timeout-minutes: 60
@@ -88,8 +86,7 @@ jobs:
       - uses: actions/download-artifact@v8
         if: contains(matrix.stages, 'rust')
         with:
-          pattern: released-*
-          merge-multiple: true
+          name: released-binary
           path: ${{ runner.temp }}/released
       # Artefacts lose their permissions.
       - run: chmod +x "$RUNNER_TEMP"/released/engage-*

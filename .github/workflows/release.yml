@@ -139,7 +139,7 @@ jobs:
     steps:
       - uses: actions/download-artifact@v8
         with:
-          # Leaves out the binaries of earlier releases, which the tests upload.
+          # Leaves out the binary of 0.8.0, which the tests upload.
           pattern: package-*
           merge-multiple: true
       - run: sha256sum -- * >../SHA256SUMS && mv ../SHA256SUMS .
