@@ -162,14 +162,6 @@ test("responses and their spreadsheet have topics, and an opened topic marks its
   await expectText(card.locator("mark"), /^料金 pric PRIC$/);
 });
 
-test("responses and their spreadsheet work while an older node cannot add topics", async (t) => {
-  const { page } = await setUp(t, [PRICE]);
-  await page.route(/include=/, (route) => route.fulfill({ status: 400, json: { field: "include" } }));
-  await link(page, "Responses").click();
-  await expectText(region(page, "Responses"), "1–5 of 5");
-  assert.match((await download(page, () => chooseDownload(page, "Download spreadsheet"))).text, /^ann,/m);
-});
-
 test("two editors keep each other's changes to the topics", async (t) => {
   const { node, page, card } = await setUp(t, [PRICE]);
   await expectText(card, "Price price 2 50%");
@@ -205,20 +197,4 @@ test("a viewer reads each topic's trend, but cannot edit", async (t) => {
   await expectText(card, "contain “team”");
   assert.equal(await card.getByRole("button", { name: /topic/ }).count(), 0);
   await checkPage(page, "comments-topics");
-});
-
-test("the search works while topics wait for an upgrade", async (t) => {
-  const { page, card } = await setUp(t, [PRICE]);
-  const detail = "a cluster member runs an older version that does not support this request; hint: finish the upgrade";
-  for (const [url, status] of [
-    [/%24topic/, 503],
-    [/v1\/topics/, 404],
-  ]) {
-    await page.route(url, (route) => route.fulfill({ status, json: { detail } }));
-    await page.reload();
-    await expectText(card, "Topics are available once all nodes are upgraded");
-    await button(card, "price").click();
-    await expectText(card, "2 comments contain “price”");
-    assert.equal(await page.getByRole("alert").count(), 0);
-  }
 });

@@ -247,17 +247,3 @@ test("a new goal is tuned for 500 users, and other goals keep their tuning", asy
   await expectText(page.getByRole("dialog"), "The a event");
   assert.doesNotMatch(await page.getByRole("dialog").innerText(), /Tuned/);
 });
-
-test("a goal is saved without tuning during an upgrade", async (t) => {
-  const page = await openConsole(t, browser, node);
-  for (const json of [
-    { status: 400, code: "unknown_field", field: "goal.tuning" },
-    { status: 503, code: "unavailable", detail: "a cluster member runs an older version" },
-  ]) {
-    await page.route("**/v1/campaigns/*", (route) =>
-      route.request().postDataJSON()?.goal?.tuning ? route.fulfill({ status: json.status, json }) : route.fallback(),
-    );
-    const { event, tuning } = await saveGoal(page, "/new?template=toast", `upgrade-${json.status}`, "b");
-    assert.deepEqual([event, tuning], ["b", undefined]);
-  }
-});

@@ -212,18 +212,11 @@ test("a running tour starts to record its stops, and its results name the users 
   await expectText(main, /does not record its stops.*cover 4 of the 6 users.*Completion rate 75%/);
 });
 
-test("a tour's variants are compared, and its totals remain beside an older node", async (t) => {
-  const { api, people, page, main, go } = await setUp(t);
+test("a tour's variants are compared", async (t) => {
+  const { api, people, page, go } = await setUp(t);
   const variants = ["a", "b"].map((id) => ({ id, weight: 1 }));
   await putCampaign(api, "tour", { ...TOUR, record_stops: true }, { variants });
   await people.answer("ann", "tour", 3, { $stops: ["seen", "seen", "seen"] });
   await go("/campaigns/tour");
   await expectText(region(page, "Comparison"), /Variant Completion rate Dismissal rate Users [ab] 100% 0% 1/);
-
-  await page.route("**/summary*", async (route) => {
-    const json = await (await route.fetch()).json();
-    await route.fulfill({ json: { ...json, groups: json.groups.map(({ tour, ...rest }) => rest) } });
-  });
-  await page.reload();
-  await expectText(main, /cannot be counted until all nodes are upgraded\. All-time totals .* Completed 1 100%/);
 });

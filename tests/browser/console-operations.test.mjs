@@ -111,19 +111,16 @@ test("zones at risk and missing metrics do not change the verdict", async (t) =>
   await page.getByText("Metrics could not be loaded").waitFor();
   await expectText(region(page, "Further warnings"), "would not survive the loss of zone b");
   await expectText(region(page, "Cluster health"), "Healthy");
-  delete view.health;
-  await expectText(region(page, "Cluster health"), "Unknown");
 });
 
-test("a drain waits for its dry run, which is skipped during an upgrade", async (t) => {
-  const { page, metrics } = await openLargeCluster(t, "/nodes");
+test("a drain waits for its dry run", async (t) => {
+  const { page } = await openLargeCluster(t, "/nodes");
   const dialog = page.getByRole("dialog");
   const requests = [];
   await page.route("**/v1/cluster/nodes/**", (route) => requests.push(route));
   for (const [response, message] of [
     [{ json: { warnings: ["zone b would have no replicas"] } }, "Zone b would have no replicas."],
     [{ status: 503 }, "The effect on zones is unknown"],
-    [{ status: 202, json: {} }, "has already started"],
   ]) {
     await button(page, "Drain engage-1").click();
     const dryRun = await until("the dry run is sent", () => requests.pop());
@@ -134,11 +131,8 @@ test("a drain waits for its dry run, which is skipped during an upgrade", async 
     assert.ok(await button(dialog, "Drain node").isEnabled());
     await button(dialog, "Cancel").click();
   }
-  metrics.nodes[0].figures.version = "0.1.0";
-  await page.reload();
   await button(page, "Drain engage-1").click();
-  await expectText(dialog, "nodes run different versions");
-  assert.equal(requests.length, 0);
+  await (await until("the dry run is sent", () => requests.pop())).fulfill({ json: {} });
   await button(dialog, "Drain node").click();
   const drain = await until("the drain is sent", () => requests.pop());
   await drain.fulfill({ status: 202, json: { name: "engage-1", state: "draining", warnings: ["zone b is weaker"] } });

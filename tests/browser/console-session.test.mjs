@@ -118,7 +118,7 @@ test("two clusters on one host have separate sessions, which other origins canno
 test("without a cookie, the key stays in its tab until any tab logs out", async (t) => {
   const page = await openConsole(t, browser, node, { key: null });
   const context = page.context();
-  // An older node, a cluster during its upgrade, and a dropped cookie.
+  // A proxy without the route, an unavailable cluster, and a dropped cookie.
   for (const status of [404, 503, 204]) {
     await context.route("**/session?*", (route) => route.fulfill({ status }), { times: 1 });
     await logIn(page, EDITOR_KEY);

@@ -94,13 +94,6 @@ test("a maintenance notice starts with the team theme, and ignores the cap", asy
   await saveDraft(false);
   await page.goto(`${node.url}/console#/campaigns/maintenance-notice/history`);
   await page.getByText("Global cap").first().waitFor({ state: "attached" });
-
-  // An older node has no settings.
-  await page.route("**/v1/settings", (route) => route.fulfill({ status: 404 }));
-  await link(page, "Team settings").click();
-  await expectPage(page, "available once all nodes are upgraded");
-  await page.goto(`${node.url}/console#/new?template=nps`);
-  assert.equal(await field(page, "Accent colour").inputValue(), "#0a7d55");
 });
 
 test("the pages of a campaign and a user show that the cap holds it back", async (t) => {

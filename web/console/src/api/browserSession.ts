@@ -20,7 +20,7 @@ async function exchangeKey(key: string, name: string): Promise<boolean> {
   return (await bodyOf(api.GET("/v1/key", { headers: WITH_COOKIE }))).name === name;
 }
 
-/** Logs in with a valid key. If no cookie is available, as without HTTPS or on an older node, the tab keeps the key. */
+/** Logs in with a valid key. If no cookie is available, as without HTTPS, the tab keeps the key. */
 export async function logInBrowser(key: string, name: string): Promise<void> {
   const hasCookie = await exchangeKey(key, name).catch(() => false);
   // The login page may have found the cookie in the meantime.
@@ -33,7 +33,7 @@ export async function logOutBrowser(): Promise<void> {
   if (currentSession().hasCookie) {
     await api.DELETE("/sso");
   } else {
-    // Another tab may have a cookie. This tab must discard its key even if the node is older or unreachable.
+    // Another tab may have a cookie. This tab must discard its key even if the node is unreachable.
     const signal = AbortSignal.timeout(OPTIONAL_REQUEST_TIMEOUT_MS);
     await api.DELETE("/sso", { headers: WITH_COOKIE, signal }).catch(() => undefined);
   }

@@ -19,7 +19,6 @@ const listQuery = (query: { archived?: boolean }) =>
 
 /** The campaigns that are not archived. The other two lists grow with the history, so they are never polled. */
 export const campaignsQuery = listQuery({ archived: false });
-/** An older node ignores the filter, and returns every campaign. */
 export const archivedCampaignsQuery = listQuery({ archived: true });
 export const allCampaignsQuery = listQuery({});
 

@@ -20,10 +20,6 @@ export class NetworkError extends Error {
 export const hasStatus = (error: unknown, status: number): boolean =>
   error instanceof ApiError && error.status === status;
 
-/** Returns whether the request works only once all nodes are upgraded. This error has no code of its own. */
-export const needsUpgrade = (error: unknown): boolean =>
-  hasStatus(error, 503) && String(error).includes("older version");
-
 /** Returns whether a retry may succeed. A write that failed in this way may have been applied. */
 export function isTransient(error: unknown): boolean {
   return error instanceof NetworkError || (error instanceof ApiError && error.status >= 500 && error.status !== 507);

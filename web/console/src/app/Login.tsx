@@ -73,7 +73,7 @@ export function Login({ hasExpired }: { hasExpired: boolean }): ReactNode {
             />
           )}
         </Field>
-        {/* An older node, or a proxy that forwards only some paths, has no `/sso`. */}
+        {/* A proxy that forwards only some paths may have no `/sso`. */}
         <ErrorNotice error={login.error ?? (hasStatus(sso.error, 404) ? null : sso.error)} />
         <Button type="submit" variant={hasSso ? undefined : "primary"} disabled={login.isPending}>
           Log in

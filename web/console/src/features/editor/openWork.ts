@@ -82,7 +82,7 @@ async function openTemplate(key: string, id: string): Promise<Work> {
   if (!template) throw new Error(`The template ${id} does not exist.`);
   const { engagement } = template.definition;
   const view = asBuiltIn(engagement.payload);
-  const theme = view && ((await fetchSettings())?.settings.theme ?? (await previousTheme()));
+  const theme = view && ((await fetchSettings()).settings.theme ?? (await previousTheme()));
   const payload = theme ? { ...view, theme } : engagement.payload;
   const definition = { name: template.label, ...template.definition, engagement: { ...engagement, payload } };
   const record = view?.kind === "survey" || view?.kind === "tour" ? await recordedBySurveys() : [];

@@ -1,7 +1,6 @@
 // `goal.tuning` is the sample size for which an experiment's interval is tightest.
 
 import { putCampaign } from "@/api/campaigns";
-import { ApiError, needsUpgrade } from "@/api/errors";
 import type { Definition } from "@/api/types";
 import type { StoredCampaign } from "@/features/history/stored";
 
@@ -13,22 +12,12 @@ export function withTuning(definition: Definition, tuning: number | null | undef
   return goal && !goal.tuning && tuning ? { ...definition, goal: { ...goal, tuning } } : definition;
 }
 
-/** An older node rejects the field, and an upgraded node rejects it until all nodes are upgraded. */
-const rejectsTuning = (error: unknown): boolean =>
-  (error instanceof ApiError && error.problem.code === "unknown_field") || needsUpgrade(error);
-
-/** Creates a campaign or replaces `saved`. A new goal is tuned for small samples if the cluster supports that. */
-export async function putTuned(
+/** Creates a campaign or replaces `saved`. A new goal is tuned for small samples. */
+export function putTuned(
   id: string,
   definition: Definition,
   { saved, dryRun }: { saved: StoredCampaign | null; dryRun?: boolean },
 ): ReturnType<typeof putCampaign> {
-  const options = { etag: saved?.etag ?? null, dryRun };
   const tuned = saved?.definition.goal ? definition : withTuning(definition, NEW_GOAL_TUNING);
-  try {
-    return await putCampaign(id, tuned, options);
-  } catch (error) {
-    if (tuned === definition || !rejectsTuning(error)) throw error;
-    return putCampaign(id, definition, options);
-  }
+  return putCampaign(id, tuned, { etag: saved?.etag ?? null, dryRun });
 }

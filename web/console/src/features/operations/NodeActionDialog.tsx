@@ -28,8 +28,7 @@ export function NodeActionDialog({ action, status, onStarted, onClose }: NodeAct
   const [typedName, setTypedName] = useState("");
   const check = useQuery({
     queryKey: ["node-dry-run", verb, node.name],
-    queryFn: () => dryRun(action, status),
-    // An old node ignores `dry_run` and executes the request. A node that reports zones is known to support it.
+    queryFn: async () => (await bodyOf(send(action, { dry_run: true }))).warnings ?? [],
     enabled: status.zones.length > 0,
     staleTime: "static",
     gcTime: 0,
@@ -59,23 +58,11 @@ export function NodeActionDialog({ action, status, onStarted, onClose }: NodeAct
   );
 }
 
-function send(
-  { verb, node }: NodeAction,
-  query: { dry_run?: true },
-): Promise<{ data?: Schemas["ChangeAnswer"]; response: Response }> {
+function send({ verb, node }: NodeAction, query: { dry_run?: true }): Promise<{ data?: Schemas["ChangeAnswer"] }> {
   const params = { path: { name: node.name }, query };
   return verb === "Drain"
     ? api.POST("/v1/cluster/nodes/{name}/drain", { params })
     : api.DELETE("/v1/cluster/nodes/{name}", { params });
-}
-
-async function dryRun(action: NodeAction, { versions }: ClusterStatus): Promise<string[]> {
-  // During an upgrade, a load balancer could pass the request to an old node.
-  if (versions.length === 0) return ["The effect on zones was not checked, because node versions are unknown."];
-  if (versions.length > 1) return ["The effect on zones was not checked, because nodes run different versions."];
-  const { data, response } = await send(action, { dry_run: true });
-  if (response.status === 202) return ["An older node ignored the dry run and has already started this operation."];
-  return data?.warnings ?? [];
 }
 
 function describeDrain({ edge, leaders, connections }: NodeStatus): string {

@@ -11,7 +11,7 @@ export const HEALTH_STATES: Record<Health["state"] | "unknown", { tone: Tone; me
   healthy: { tone: "good", meaning: "All nodes are ready, and every shard accepts writes." },
   degraded: { tone: "warning", meaning: "Every shard accepts writes, but there is a problem." },
   unavailable: { tone: "danger", meaning: "At least one shard rejects writes, and its users get no new offers." },
-  unknown: { tone: "neutral", meaning: "The node returned no verdict. It may be down or run an older version." },
+  unknown: { tone: "neutral", meaning: "The node returned no verdict. It may be down." },
 };
 
 /** Lists unreachable nodes first, because they usually cause the other problems. */

@@ -26,7 +26,8 @@ function observe(seconds, change) {
     const [node, shard] = [nodes[0], { shard: 0, term: 1 }];
     change({ ...node.figures, figures: node.figures, node, shard, second });
     const figures = { nodes, bounds_seconds: [0.01, 0.1] };
-    status = updateStatus(status, { at: second * 1000, cluster: { nodes, shards: [shard] }, figures });
+    const cluster = { health: { state: "healthy", problems: [] }, nodes, shards: [shard], zones: [] };
+    status = updateStatus(status, { at: second * 1000, cluster, figures });
   }
   return status;
 }

@@ -38,7 +38,7 @@ export interface Poll {
 
 export interface ClusterStatus {
   at: number;
-  /** During an upgrade, a load balancer can pass the request to an older node, which reports no verdict. */
+  /** The page removes the verdict while the node does not respond. */
   health: Schemas["HealthAnswer"] | undefined;
   advice: string[];
   zones: Schemas["ZoneAnswer"][];
@@ -79,7 +79,7 @@ export function updateStatus(previous: ClusterStatus | undefined, poll: Poll): C
     at,
     health: cluster.health,
     advice: cluster.advice ?? [],
-    zones: cluster.zones ?? [],
+    zones: cluster.zones,
     nodes,
     shards,
     servingNode: figures?.node ?? previous?.servingNode,

@@ -14,7 +14,7 @@ import { assignmentsOf, type CsvFile, Downloads } from "./Downloads";
 import { FilterBar, PrintedFilters } from "./filters/FilterBar";
 import { type Filters, readFilters, TOPIC } from "./filters/filter";
 import { subjectsOf, tourSubjects } from "./filters/subjects";
-import { requestCsv, type Summary, useHistory, useSummary, withTopics } from "./queries";
+import { requestCsv, type Summary, useHistory, useSummary } from "./queries";
 import { type History, withExtras } from "./questions/history";
 import { questionsOf, type ResultQuestion, stopTitlesOf, VARIANT } from "./questions/model";
 
@@ -77,8 +77,7 @@ export function ResponseView(props: { campaign: Campaign; children: (data: Respo
       label: "Download spreadsheet",
       fileName: `${name}.csv`,
       sheet: { questions, stops, isInWords: true },
-      request: (signal) =>
-        withTopics((include) => requestCsv(campaign.id, { ...selection, columns: "words", include }, signal)),
+      request: (signal) => requestCsv(campaign.id, { ...selection, columns: "words", include: "topics" }, signal),
     },
     {
       label: "Download with names and email addresses",

@@ -56,8 +56,7 @@ function explainUnshown({ engagement, totals }: Campaign): Reason {
   const stop = view?.kind === "tour" ? view.stops[0] : undefined;
   const where = stop?.where ?? view?.where;
   const reached = `It has reached ${plural(totals.offered, "user")}`;
-  // A node of the previous release omits `missing`.
-  if (stop && totals.missing?.[0]) {
+  if (stop && totals.missing[0]) {
     const text = `${reached}, but their pages lack the element ${stop.target} of the first stop.`;
     return { title: "Waiting for an element", text, isMistake: true };
   }

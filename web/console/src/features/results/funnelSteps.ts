@@ -58,8 +58,7 @@ export function itemBars(items: ResultQuestion[], { groups: [group] }: Summary):
 /** Counts the deliveries that finished each step of a tour or a custom view. */
 export function stepBars({ totals, engagement }: Campaign): Bar[] {
   const titles = stopTitlesOf(engagement?.payload);
-  // A node of the previous release omits this field.
-  const { missing = [] } = totals;
+  const { missing } = totals;
   if (totals.steps.length <= 1 && !missing[0]) return [];
   return totals.steps.map((count, index) => ({
     label: titles[index] ? `${index + 1}. ${titles[index]}` : `Step ${index + 1}`,

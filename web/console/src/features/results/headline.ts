@@ -10,7 +10,6 @@ export async function fetchScore(
   campaign: Campaign,
   signal: AbortSignal,
 ): Promise<{ label: string; value: number; text: string; subject?: string } | null> {
-  // `responses` is null during an upgrade, when a summary would switch to the new formats and prevent a rollback.
   if (campaign.kind !== "survey" || !campaign.responses) return null;
   const options = { params: { path: { id: campaign.id } }, signal };
   const { engagement } = await bodyOf(api.GET("/v1/campaigns/{id}", options));

@@ -3,7 +3,7 @@
 import { keepPreviousData, type UseQueryResult, useQuery } from "@tanstack/react-query";
 import { fetchResponses, type ResponsePage, revisionsQuery } from "@/api/campaigns";
 import { api, bodyOf } from "@/api/client";
-import { ApiError, hasStatus, needsUpgrade } from "@/api/errors";
+import { hasStatus } from "@/api/errors";
 import type { Campaign, Schemas } from "@/api/types";
 import type { Interval } from "./filters/dates";
 import { type Selection, TOPIC } from "./filters/filter";
@@ -55,16 +55,9 @@ export function useSummary(
   campaign: Campaign,
   query: (Selection & { interval?: Interval; by?: string; top?: number }) | null,
 ): UseQueryResult<Summary> {
-  async function load(signal: AbortSignal, sent = query ?? {}): Promise<Summary> {
-    const params = { path: { id: campaign.id }, query: sent };
-    try {
-      return { ...(await bodyOf(api.GET("/v1/campaigns/{id}/summary", { params, signal }))), totals: campaign.totals };
-    } catch (error) {
-      // A node of 0.5.0 rejects `top`.
-      if (sent.top && error instanceof ApiError && error.problem.field === "top")
-        return load(signal, { ...sent, top: undefined });
-      throw error;
-    }
+  async function load(signal: AbortSignal): Promise<Summary> {
+    const params = { path: { id: campaign.id }, query: query ?? {} };
+    return { ...(await bodyOf(api.GET("/v1/campaigns/{id}/summary", { params, signal }))), totals: campaign.totals };
   }
   return useScan(campaign, query && ["summary", query], load);
 }
@@ -85,27 +78,14 @@ export function useExpiredBefore(campaign: Campaign): number | undefined {
   return data && (data.expired_before ?? 0);
 }
 
-/** Requests responses with their topics, or without them while an older node cannot add them. */
-export async function withTopics<T>(request: (include?: string) => Promise<T>): Promise<T> {
-  try {
-    return await request("topics");
-  } catch (error) {
-    if (needsUpgrade(error) || (error instanceof ApiError && error.problem.field === "include")) return request();
-    throw error;
-  }
-}
-
 export function useResponses(
   campaign: Campaign,
   selection: Selection | null,
   { after, hasTopics }: { after?: string; hasTopics?: boolean } = {},
 ): UseQueryResult<ResponsePage> {
   const query = { ...selection, limit: PAGE_SIZE, after };
-  function load(signal: AbortSignal): Promise<ResponsePage> {
-    const request = (include?: string): Promise<ResponsePage> =>
-      fetchResponses(campaign.id, { ...query, include }, signal);
-    return hasTopics ? withTopics(request) : request();
-  }
+  const load = (signal: AbortSignal): Promise<ResponsePage> =>
+    fetchResponses(campaign.id, { ...query, include: hasTopics ? "topics" : undefined }, signal);
   // A change to the topics discards the results that have `TOPIC` in their key.
   const key = selection && ["responses", query, hasTopics && TOPIC];
   return useScan(campaign, key, load, { keepsPrevious: after !== undefined });

@@ -4,9 +4,7 @@ import { useCaller } from "@/api/caller";
 import { fetchSettings } from "@/api/settings";
 import { ssoQuery } from "@/api/sso";
 import { SNAPSHOT } from "@/features/history/stored";
-import { Notice } from "@/ui/Notice";
 import { Loaded, Page } from "@/ui/Page";
-import { NEEDS_UPGRADE } from "./form";
 import { SettingsEditor } from "./SettingsEditor";
 import { SignOutCard } from "./SignOutCard";
 
@@ -16,10 +14,8 @@ export default function SettingsPage(): ReactNode {
   const sso = useQuery({ ...ssoQuery, enabled: isAdmin });
   return (
     <Page title="Team settings">
-      <Loaded query={query}>
-        {(stored) => (stored ? <SettingsEditor initial={stored.settings} /> : <Notice>{NEEDS_UPGRADE}</Notice>)}
-      </Loaded>
-      {isAdmin && sso.data?.enabled && query.data !== null && <SignOutCard />}
+      <Loaded query={query}>{({ settings }) => <SettingsEditor initial={settings} />}</Loaded>
+      {isAdmin && sso.data?.enabled && <SignOutCard />}
     </Page>
   );
 }

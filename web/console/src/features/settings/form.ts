@@ -22,8 +22,6 @@ const CAP_MAX = 20;
 /** The console must accept any period that the node has stored. */
 const RETENTION_MAX = `${Number.MAX_SAFE_INTEGER}ms`;
 
-export const NEEDS_UPGRADE = "Team settings are available once all nodes are upgraded.";
-
 export function toSettingsForm({ theme, cap, keep_responses }: Settings): SettingsForm {
   return {
     theme: theme ?? {},
@@ -98,7 +96,6 @@ export interface SaveResult {
 /** Saves the settings that differ between `base` and `form`, and keeps the node's current value of the others. */
 export async function saveSettings(base: SettingsForm, form: SettingsForm): Promise<SaveResult> {
   const current = await fetchSettings();
-  if (!current) throw new Error(NEEDS_UPGRADE);
   const theirs = toSettingsForm(current.settings);
   const edited = changedNames(base, form);
   const conflicts = edited.filter(

@@ -8,7 +8,7 @@ export function partialAfterOf(webhook?: { name: string; partial_after?: string 
   return webhook?.partial_after ?? DEFAULT;
 }
 
-/** Returns the field for a PUT. The default is omitted, because an older node rejects the field. */
+/** Returns the field for a PUT. It is omitted if the text is empty or the default. */
 export function partialAfterBody(text: string): { partial_after?: string } {
   const duration = text.trim();
   return duration && duration !== DEFAULT ? { partial_after: duration } : {};

@@ -2,12 +2,11 @@ import "./comments.css";
 import { useQuery } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { useCaller } from "@/api/caller";
-import { needsUpgrade } from "@/api/errors";
 import { plural } from "@/lib/format";
 import { useDebounced } from "@/lib/useDebounced";
 import { Button } from "@/ui/Button";
 import { TextField } from "@/ui/Field";
-import { ErrorNotice, Notice } from "@/ui/Notice";
+import { ErrorNotice } from "@/ui/Notice";
 import { Card, Loaded } from "@/ui/Page";
 import { intervalFor } from "../filters/dates";
 import { type Filter, narrow, TOPIC } from "../filters/filter";
@@ -45,11 +44,9 @@ function CommentsCard({ data, fields }: { data: ResponseData; fields: CommentFie
   const split = useSummary(campaign, summary.data && topics.length > 0 ? { ...commented, by: TOPIC } : null);
   const byPeriod = periods.data?.groups ?? [];
   const total = countResponses(byPeriod);
-  const isUpgrading = stored.data === null || needsUpgrade(stored.error ?? split.error);
-  const hasTopics = topics.length > 0 && !isUpgrading;
+  const hasTopics = topics.length > 0;
   const canEdit = useCaller().canEdit && Boolean(stored.data);
   function renderTopics(): ReactNode {
-    if (isUpgrading) return <Notice>Topics are available once all nodes are upgraded. You can still search.</Notice>;
     if (!stored.data) return <ErrorNotice error={stored.error} />;
     if (!hasTopics) {
       const advice = canEdit ? "Search for a word, and save it as a topic." : "An editor can add them.";

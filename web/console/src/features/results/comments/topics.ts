@@ -2,7 +2,6 @@
 
 import { queryOptions } from "@tanstack/react-query";
 import { api, etagOf } from "@/api/client";
-import { hasStatus } from "@/api/errors";
 import { queryClient, REFRESH_MS } from "@/api/queryClient";
 import type { Schemas } from "@/api/types";
 import { TOPIC } from "../filters/filter";
@@ -15,17 +14,15 @@ const QUERY_KEY = ["topics"];
 /** Also discards the results that were counted with other topics. */
 function receive({ data, response }: { data?: Schemas["Topics"]; response: Response }): StoredTopics {
   const etag = etagOf(response);
-  const previous = queryClient.getQueryData<StoredTopics | null>(QUERY_KEY);
+  const previous = queryClient.getQueryData<StoredTopics>(QUERY_KEY);
   if (previous && previous.etag !== etag)
     void queryClient.resetQueries({ queryKey: ["results"], predicate: ({ queryHash }) => queryHash.includes(TOPIC) });
   return { topics: data?.topics ?? [], etag };
 }
 
-/** Its data is null if the node is too old to have topics. */
 export const topicsQuery = queryOptions({
   queryKey: QUERY_KEY,
-  queryFn: ({ signal }) =>
-    api.GET("/v1/topics", { signal }).then(receive, (error) => (hasStatus(error, 404) ? null : Promise.reject(error))),
+  queryFn: ({ signal }) => api.GET("/v1/topics", { signal }).then(receive),
   refetchInterval: REFRESH_MS,
 });
 

@@ -24,8 +24,7 @@ test.each([
   [group(5, 5), 4, /every user who saw the tour \(5\)/],
   [group(0, 0), 9, /cover 0 of the 9 users.*recording was off/],
   [group(4, 4), 9, /cover 4 of the 9 users.*was deleted\.$/],
-  [group(9, 4), 9, /cover 4 of the 9 users who saw the tour\. 5 responses .* upgraded/],
-  [{ responses: 9 }, 9, /^The recorded stops cannot be counted until all nodes are upgraded/],
+  [group(9, 4), 9, /cover 4 of the 9 users who saw the tour\. 5 responses have no stops\.$/],
 ])("the coverage of %j with %i shown", (total, shown, expected) => {
   expect(describeCoverage(total, shown)).toMatch(expected);
 });

@@ -1,4 +1,4 @@
-// The numbers of a tour that records its stops. A node of 0.6.0 omits `tour` from its summary.
+// The numbers of a tour that records its stops.
 
 import type { Schemas } from "@/api/types";
 import { formatNumber, plural } from "@/lib/format";
@@ -42,9 +42,7 @@ export function tourMetrics(titles: string[]): Metric[] {
 
 /** Compares the unfiltered summary with the number of users to whom the tour was shown. */
 export function describeCoverage({ tour, responses }: Group, shown: number): string {
-  const upgrade = "until all nodes are upgraded";
-  if (!tour) return `The recorded stops cannot be counted ${upgrade}.`;
-  const { users } = tour;
+  const users = tour?.users ?? 0;
   if (users === 0 && shown === 0) return "No stops have been recorded yet.";
   // The totals can be a moment older than the summary.
   const all = Math.max(shown, responses);
@@ -52,8 +50,7 @@ export function describeCoverage({ tour, responses }: Group, shown: number): str
   const causes = [
     all > responses &&
       "A user is left out if recording was off, if the app had older views, or if the response was deleted.",
-    responses > users &&
-      `${plural(responses - users, "response has", "responses have")} no stops, or cannot be counted ${upgrade}.`,
+    responses > users && `${plural(responses - users, "response has", "responses have")} no stops.`,
   ];
   return [`The recorded stops cover ${formatNumber(users)} of the ${plural(all, "user")} who saw the tour.`, ...causes]
     .filter(Boolean)
