@@ -1,10 +1,10 @@
 import { useQuery } from "@tanstack/react-query";
+import pLimit from "p-limit";
 import type { ReactNode } from "react";
 import type { Campaign } from "@/api/types";
 import { fetchScore } from "@/features/results/headline";
 import { NONE } from "@/lib/format";
 import { useOnScreen } from "@/lib/useOnScreen";
-import { createLimiter } from "./limiter";
 
 const SCORE_REFRESH_MS = 30_000;
 const SUBJECT_STYLE = {
@@ -14,7 +14,7 @@ const SUBJECT_STYLE = {
   textOverflow: "ellipsis",
   whiteSpace: "nowrap",
 };
-const limit = createLimiter(3);
+const limit = pLimit(3);
 
 /** A score reads every response, so it loads only while it is on screen, and reloads only after new activity. */
 export function CampaignScore({ campaign }: { campaign: Campaign }): ReactNode {
@@ -22,7 +22,7 @@ export function CampaignScore({ campaign }: { campaign: Campaign }): ReactNode {
   const activity = [campaign.responses, ...campaign.totals.steps].join();
   const { data, error } = useQuery({
     queryKey: ["scores", campaign.id, campaign.created_at, campaign.revision],
-    queryFn: async ({ signal }) => ({ activity, score: await limit(signal, () => fetchScore(campaign, signal)) }),
+    queryFn: async ({ signal }) => ({ activity, score: await limit(() => fetchScore(campaign, signal)) }),
     subscribed: isOnScreen,
     staleTime: ({ state }) => (state.data?.activity === activity ? Infinity : SCORE_REFRESH_MS),
     refetchInterval: ({ state }) => state.data?.activity !== activity && SCORE_REFRESH_MS,

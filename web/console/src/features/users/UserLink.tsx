@@ -1,13 +1,13 @@
 import { useQuery } from "@tanstack/react-query";
+import pLimit from "p-limit";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
 import { api, bodyOf } from "@/api/client";
-import { createLimiter } from "@/features/campaigns/limiter";
 import { userPath } from "@/lib/paths";
 import { useOnScreen } from "@/lib/useOnScreen";
 
 const NAME_MAX_AGE_MS = 300_000;
-const limit = createLimiter(3);
+const limit = pLimit(3);
 
 export function displayName({ name, email }: Record<string, unknown> = {}): string | null {
   return [name, email].filter((value) => typeof value === "string").find((text) => text.trim()) ?? null;
@@ -23,7 +23,7 @@ export function UserLink({ user }: { user: string }): ReactNode {
   const [isOnScreen, observe] = useOnScreen();
   const { data: name } = useQuery({
     queryKey: ["users", user, "name"],
-    queryFn: ({ signal }) => limit(signal, () => fetchName(user, signal)),
+    queryFn: ({ signal }) => limit(() => fetchName(user, signal)),
     subscribed: isOnScreen,
     staleTime: NAME_MAX_AGE_MS,
   });
