@@ -180,8 +180,8 @@ test("a viewer reads each topic's trend, but cannot edit", async (t) => {
   t.after(() => node.remove());
   await putTopics(node, [PRICE, SPEED]);
   const page = await openConsole(t, browser, node, { key: READ_KEY });
-  // The quarter may end during the test.
-  await page.clock.setFixedTime(now);
+  // The quarter must not end during the test. The search's debounce needs a running clock.
+  await page.clock.setSystemTime(Date.UTC(now.getUTCFullYear(), now.getUTCMonth(), 15));
   await page.goto(`${node.url}/console#/campaigns/${NPS_ID}?range=last-quarter`);
   const card = region(page, "Comments");
   const comments = responses.filter(({ data }) => data.why);

@@ -2,11 +2,12 @@ import "./content.css";
 import { useQuery } from "@tanstack/react-query";
 import { RotateCcw } from "lucide-react";
 import { type ReactNode, useEffect, useMemo, useRef, useState } from "react";
+import { useDebounce } from "use-debounce";
 import { NODE_URL } from "@/api/client";
 import type { Definition } from "@/api/types";
 import { variantOptions } from "@/features/experiments/variants";
 import { isSameJson } from "@/lib/json";
-import { useDebounced } from "@/lib/useDebounced";
+import { TYPING_PAUSE_MS } from "@/lib/typing";
 import { IconButton } from "@/ui/Button";
 import { Segmented, Select, TextField } from "@/ui/Field";
 import { Card } from "@/ui/Page";
@@ -41,7 +42,7 @@ export function Preview({ payload, settings, lang }: PreviewProps): ReactNode {
   const samples = new Map(settings.personalize?.map((name) => [name, typed.get(name) ?? defaultSample(name)]));
   const template = asBuiltIn(variant?.payload ?? payload);
   // Comparing text keeps the preview running when an equal payload is fetched again.
-  const json = useDebounced(JSON.stringify(template && personalize(template, samples)));
+  const [json] = useDebounce(JSON.stringify(template && personalize(template, samples)), TYPING_PAUSE_MS);
   const view = useMemo(() => asBuiltIn(JSON.parse(json)), [json]);
   if (view)
     return (

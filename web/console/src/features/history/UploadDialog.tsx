@@ -1,8 +1,9 @@
 import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
+import { useDebounce } from "use-debounce";
 import { useNavigate } from "react-router";
 import { campaignPath } from "@/lib/paths";
-import { useDebounced } from "@/lib/useDebounced";
+import { TYPING_PAUSE_MS } from "@/lib/typing";
 import { Button } from "@/ui/Button";
 import { Field, TextField } from "@/ui/Field";
 import { ErrorNotice, Notice } from "@/ui/Notice";
@@ -23,7 +24,8 @@ export function UploadDialog({ campaignId, onClose }: { campaignId?: string; onC
   const target = read.data?.target;
   const original = target?.original;
   const id = campaignId ?? typedId?.trim() ?? target?.id ?? "";
-  const isTyping = useDebounced(id) !== id;
+  const [debouncedId] = useDebounce(id, TYPING_PAUSE_MS);
+  const isTyping = debouncedId !== id;
   function selectFile(file: File | undefined): void {
     setTypedId(undefined);
     if (file) read.mutate(file);

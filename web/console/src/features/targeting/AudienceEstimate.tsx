@@ -1,13 +1,14 @@
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { Users } from "lucide-react";
 import type { ReactNode } from "react";
+import { useDebounce } from "use-debounce";
 import { Link } from "react-router";
 import { api, bodyOf } from "@/api/client";
 import type { Definition, Schemas } from "@/api/types";
 import { formatNumber, plural } from "@/lib/format";
 import { isSameJson, parseExactJson } from "@/lib/json";
 import { userPath } from "@/lib/paths";
-import { useDebounced } from "@/lib/useDebounced";
+import { TYPING_PAUSE_MS } from "@/lib/typing";
 import { ErrorNotice, Notice, Warnings } from "@/ui/Notice";
 import { MATCH_NOTHING } from "./rules/condition";
 
@@ -23,7 +24,7 @@ export function AudienceEstimate({ definition: { audience, percent } }: { defini
 }
 
 function Estimate({ request }: { request: string }): ReactNode {
-  const debounced = useDebounced(request);
+  const [debounced] = useDebounce(request, TYPING_PAUSE_MS);
   const { data, error, isPlaceholderData } = useQuery({
     queryKey: ["estimate", debounced],
     queryFn: ({ signal }) => {

@@ -1,7 +1,8 @@
 // The image of a message, question or stop.
 
 import { type ReactNode, useState } from "react";
-import { useDebounced } from "@/lib/useDebounced";
+import { useDebounce } from "use-debounce";
+import { TYPING_PAUSE_MS } from "@/lib/typing";
 import type { Problem } from "@/ui/Field";
 import { at, type Binding, optionalObject } from "../binding";
 import { checkImageUrl, errorIf, isImageUrl } from "../checks";
@@ -33,7 +34,7 @@ export function ImageFields(image: ImageBinding): ReactNode {
 }
 
 export function ImageUrlInput({ set, ...props }: Binding<string | undefined> & { label: string }): ReactNode {
-  const url = useDebounced(props.value ?? "");
+  const [url] = useDebounce(props.value ?? "", TYPING_PAUSE_MS);
   const [brokenUrl, setBrokenUrl] = useState<string>();
   const hint = url === brokenUrl && "The image could not be loaded. Use the public address of an image file.";
   return (

@@ -1,9 +1,10 @@
 import "./comments.css";
 import { useQuery } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
+import { useDebounce } from "use-debounce";
 import { useCaller } from "@/api/caller";
 import { plural } from "@/lib/format";
-import { useDebounced } from "@/lib/useDebounced";
+import { TYPING_PAUSE_MS } from "@/lib/typing";
 import { Button } from "@/ui/Button";
 import { TextField } from "@/ui/Field";
 import { ErrorNotice } from "@/ui/Notice";
@@ -31,7 +32,7 @@ export function Comments(data: ResponseData): ReactNode {
 function CommentsCard({ data, fields }: { data: ResponseData; fields: CommentField[] }): ReactNode {
   const { campaign, filters, questions, summary } = data;
   const [typed, setTyped] = useState("");
-  const search = useDebounced(typed.trim());
+  const [search] = useDebounce(typed.trim(), TYPING_PAUSE_MS);
   const [dialog, setDialog] = useState<{ keyword: string } | null>(null);
   const stored = useQuery(topicsQuery);
   const topics = stored.data?.topics ?? [];

@@ -1,8 +1,9 @@
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { type ReactNode, useEffect, useMemo, useState } from "react";
+import { useDebounce } from "use-debounce";
 import { formatNumber, plural } from "@/lib/format";
 import { anySignal } from "@/lib/signals";
-import { useDebounced } from "@/lib/useDebounced";
+import { TYPING_PAUSE_MS } from "@/lib/typing";
 import { Button } from "@/ui/Button";
 import { ErrorNotice, Notice, type Tone } from "@/ui/Notice";
 import { addressOf, checkSample, type Lookup, lookUp, sampleOf } from "./lookup";
@@ -29,10 +30,11 @@ interface ListCheck {
 /** Checks a sample against the known users, and offers to look up addresses. A new `entries` array resets the lookup. */
 export function useListCheck(entries: string[]): ListCheck {
   const sample = useMemo(() => sampleOf(entries), [entries]);
+  const [debouncedSample] = useDebounce(sample, TYPING_PAUSE_MS);
   const check = useQuery({
     queryKey: ["listCheck", sample],
     queryFn: ({ signal }) => checkSample(sample, anySignal(signal, AbortSignal.timeout(CHECK_TIMEOUT_MS))),
-    enabled: useDebounced(sample) === sample && sample.length > 0,
+    enabled: debouncedSample === sample && sample.length > 0,
     retry: false,
     refetchOnWindowFocus: false,
     gcTime: 0,
