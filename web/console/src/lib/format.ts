@@ -1,5 +1,7 @@
 // Formats numbers, times and lists for display.
 
+import prettyBytes from "pretty-bytes";
+
 type Optional = number | null | undefined;
 
 /** Shown in place of an unknown value. */
@@ -30,12 +32,8 @@ export const formatDateTime = timeFormat({ dateStyle: "medium", timeStyle: "shor
 /** `23 Nov 2026, 14:02:11` */
 export const formatTimestamp = timeFormat({ dateStyle: "medium", timeStyle: "medium" });
 
-/** `3.4 kB` */
-export function formatBytes(bytes: Optional): string {
-  if (!isKnown(bytes)) return NONE;
-  const power = Math.min(4, Math.floor(Math.log10(Math.max(1, bytes)) / 3));
-  return `${formatNumber(bytes / 1000 ** power)} ${["B", "kB", "MB", "GB", "TB"][power]}`;
-}
+/** `3.45 kB` */
+export const formatBytes = (bytes: Optional): string => (isKnown(bytes) ? prettyBytes(bytes) : NONE);
 
 /** Formats a length of time in its two largest units, as in `3 min 20 s`. */
 export function formatElapsed(ms: Optional): string {
