@@ -182,13 +182,11 @@ test("the button works before the preview has arrived", async (t) => {
   await until("the rating is stored", async () => (await node.api.delivery("fay", "nps")).data?.score === 6);
 });
 
-/** Imitates a proxy that may remove `Authorization`. `takesPost` gets the number of the request, starting at 1. */
+/** Imitates a proxy that may remove `Authorization` or reject a POST. */
 function previewProxy({ keepsHeader, takesPost }) {
-  let count = 0;
   const forward = async (route) => {
     const request = route.request();
-    count++;
-    if (request.method() === "POST" && !takesPost(count)) return route.fulfill({ status: 405, json: { code: "method_not_allowed" } });
+    if (request.method() === "POST" && !takesPost) return route.fulfill({ status: 405, json: { code: "method_not_allowed" } });
     const headers = request.headers();
     if (!keepsHeader) delete headers.authorization;
     return route.fulfill({ response: await route.fetch({ headers }) });
@@ -197,9 +195,8 @@ function previewProxy({ keepsHeader, takesPost }) {
 }
 
 for (const [name, proxy] of Object.entries({
-  "behind a CDN that removes Authorization": { keepsHeader: false, takesPost: () => true },
-  "if the node has only the GET route": { keepsHeader: true, takesPost: () => false },
-  "behind a CDN that alternates between an older and a newer node": { keepsHeader: false, takesPost: (count) => count % 2 === 0 },
+  "behind a CDN that removes Authorization": { keepsHeader: false, takesPost: true },
+  "behind a proxy that accepts only GET": { keepsHeader: true, takesPost: false },
 })) {
   test(`a link opens ${name}`, async (t) => {
     const page = await start(t, `/s#${await tokenFor(name)}`, { prepare: previewProxy(proxy) });

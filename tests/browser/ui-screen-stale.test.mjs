@@ -79,7 +79,7 @@ test("a response from before the second sleep confirms nothing", async () => {
   const ping = (await screen.messages("out", "ping")).at(-1);
   await screen.moveWallClock(4000);
   await screen.route("/reports");
-  screen.network.inject(JSON.stringify({ type: "pong", ref: ping.ref }));
+  screen.network.inject(JSON.stringify({ type: "pong", ref: ping.ref, server_time: Date.now() }));
   await screen.page.waitForFunction((ref) => messages.some((one) => one.type === "pong" && one.ref === ref), ping.ref);
   await screen.stillShows();
   screen.network.set("none");

@@ -361,7 +361,7 @@ export interface Confirmed {
   readonly yours: boolean;
   /** Whether the delivery is settled. */
   readonly settled: boolean;
-  /** Whether the server stored the data. Undefined if no data was sent, or if the server is older than 0.3.0. */
+  /** Whether the server stored the data. Undefined if no data was sent. */
   readonly stored?: boolean;
   /** Ledger time, in ms since the epoch. */
   readonly at: number;

@@ -81,7 +81,7 @@ class Bench {
   welcome(): this {
     this.machine.opened();
     const window = { id: "w", opened_at: 0, closes_at: 1 };
-    const message: WelcomeMessage = { type: "welcome", user: "ann", device: "d", connection: "c", node: "n", window, server_time: this.time + this.serverAhead, heartbeat_ms: 25_000, max_in_flight: 16, acks: [] };
+    const message: WelcomeMessage = { type: "welcome", user: "ann", device: "d", connection: "c", node: "n", window, server_time: this.time + this.serverAhead, heartbeat_ms: 25_000, max_in_flight: 16, acks: [], dismissals: [], features: [] };
     this.machine.welcome(message);
     this.machine.caughtUp();
     return this;

@@ -3,7 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
-import type { Delivery, Environment, Options, Store } from "@engage/client";
+import type { Delivery, Options, Store } from "@engage/client";
 import { Browser, mortal, store } from "./lib/browser.ts";
 import { type Client, outcome, World } from "./lib/setup.ts";
 
@@ -357,31 +357,6 @@ describe("the hello", () => {
     assert.deepEqual(dismissals, [{ ...key, step: 2, data: ANSWERS, revision: 1 }]);
     assert.deepEqual([stored()?.state, stored()?.answeredRevision, stored()?.offers], ["dismissed", 1, 1]);
     assert.deepEqual([next.engage.pending, world.heard("dismiss")], [0, []]);
-  });
-
-  test("is followed by the dismissals of a released client's outbox if the server ignores them", async () => {
-    const Socket = fakeSocket();
-    class OlderSocket extends Socket {
-      constructor(url: string, protocols: string[]) {
-        super(url, protocols);
-        let listener: ((event: { data: string }) => void) | null = null;
-        const receive = ({ data }: { data: string }) => listener?.({ data: data.replace(/,"dismissals":\[\],"features":\[.*?\]/, "") });
-        const set = (next: typeof listener): void => {
-          listener = next;
-        };
-        Object.defineProperty(this, "onmessage", { get: () => listener && receive, set });
-      }
-
-      override send(text: string): void {
-        super.send(JSON.stringify(JSON.parse(text), (name, value) => (name === "dismissals" ? undefined : value)));
-      }
-    }
-    const storage = store();
-    storage.setItem("engage:outbox:ann\nphone", JSON.stringify([{ ...key, step: 1, data: ANSWERS }, key]));
-    const client = await world.connect({ storage, environment: { WebSocket: OlderSocket as Environment["WebSocket"] } }).open();
-    await world.clock.settle();
-    assert.deepEqual([stored()?.state, stored()?.data, world.heard("dismiss").length], ["dismissed", ANSWERS, 1]);
-    assert.deepEqual([client.ids, client.engage.pending], [[], 0]);
   });
 
   test("has the context", async () => {

@@ -9,7 +9,7 @@ import { claimsOf } from "../src/protocol/token.ts";
 import { isSettled, sizeOf } from "../src/protocol/wire.ts";
 
 const key = { id: "nps", window: "w" };
-const confirm = (step: number, state: ConfirmMessage["state"] = "in_progress", id = "nps"): ConfirmMessage => ({ type: "confirm", id, window: "w", step, steps: 3, state, yours: true, at: 1 });
+const confirm = (step: number, state: ConfirmMessage["state"] = "in_progress", id = "nps"): ConfirmMessage => ({ type: "confirm", id, window: "w", step, steps: 3, state, yours: true, settled: isSettled(state), at: 1 });
 const refusal = (retry: boolean): ErrorMessage => ({ type: "error", code: "unavailable", message: "", retry });
 const refOf = (outbox: ReturnType<typeof createOutbox>, n = 0): number => outbox.unsent(99)[n]?.ref ?? NaN;
 const saved = (outbox: ReturnType<typeof createOutbox>): unknown => JSON.parse(JSON.stringify(outbox.words()));

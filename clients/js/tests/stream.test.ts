@@ -310,7 +310,7 @@ test("a stream that says nothing any more is left, however many posts are answer
   assert.equal(world.heard("hello").length, 2);
 });
 
-const welcome = { type: "welcome", user: "ann", device: "phone", connection: "c", node: "n", window: { id: "w", opened_at: 0, closes_at: 1 }, server_time: 0, heartbeat_ms: 25_000, max_in_flight: 16, acks: [] };
+const welcome = { type: "welcome", user: "ann", device: "phone", connection: "c", node: "n", window: { id: "w", opened_at: 0, closes_at: 1 }, server_time: 0, heartbeat_ms: 25_000, max_in_flight: 16, acks: [], dismissals: [], features: [] };
 
 test("a platform that can't read a token, like an older React Native, connects all the same", async (t) => {
   const before = Object.getOwnPropertyDescriptor(globalThis, "atob") as PropertyDescriptor;

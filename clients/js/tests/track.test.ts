@@ -284,7 +284,6 @@ describe("track errors", () => {
     await world.clock.pass(1_000);
     assert.equal(world.heard("track").length, 1);
     await world.until(() => retried.isSettled);
-    // An older server responds like this.
     world.server.refuseNext("bad_message");
     await assert.rejects(client.engage.track("rejected"), { code: "bad_message", retry: false });
     assert.deepEqual([names(), client.told.at(-1), client.isOpen], [["retried"], "error bad_message", true]);

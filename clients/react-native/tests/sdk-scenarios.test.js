@@ -111,7 +111,7 @@ class Server {
     const isCompleted = message.type === "ack" && (offer.settle_on === "shown" || step === offer.steps);
     offer.final ??= (isCompleted && "completed") || (message.type === "dismiss" && "dismissed") || undefined;
     const state = offer.final ?? "shown";
-    return { type: "confirm", id, window, ref, state, step: state === "completed" ? offer.steps : step, steps: offer.steps, yours: true, at: this.now };
+    return { type: "confirm", id, window, ref, state, step: state === "completed" ? offer.steps : step, steps: offer.steps, yours: true, settled: !!offer.final, at: this.now };
   }
 
   receive(message) {
@@ -120,7 +120,7 @@ class Server {
       const acks = message.acks.map((ack) => this.confirm({ ...ack, type: "ack" }));
       const dismissals = (message.dismissals ?? []).map((dismissal) => this.confirm({ ...dismissal, type: "dismiss" }));
       const window = { id: "w", opened_at: 0, closes_at: 0 };
-      this.send({ type: "welcome", user: "ann", window, server_time: this.now, heartbeat_ms: 3_600_000, acks, dismissals }, { type: "caught_up" });
+      this.send({ type: "welcome", user: "ann", window, server_time: this.now, heartbeat_ms: 3_600_000, acks, dismissals, features: ["dismissals"] }, { type: "caught_up" });
     } else if (message.type === "ack" || message.type === "dismiss") this.send(this.confirm(message));
     else if (message.type === "ping") this.pings.push(message.ref);
     else this.noteShown(message);

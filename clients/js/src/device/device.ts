@@ -210,7 +210,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
         return status();
       case "pong":
         // The clock may have been set instead. An older pong may have waited in the socket.
-        if (line.pong(message.ref) && message.server_time) serverClock.set(message.server_time);
+        if (line.pong(message.ref)) serverClock.set(message.server_time);
         return status();
       case "window":
         return tell(ALL, { type: "window", event: windowOf(message.window) });
@@ -247,10 +247,10 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     },
     identify: async (token) => (session.accept(token) ? session.load() : line.finish("other_user", "")),
     hello,
-    welcome({ acks, dismissals = [], features, server_time }) {
+    welcome({ acks, dismissals, features, server_time }) {
       welcomedAt = server_time;
       serverClock.set(server_time);
-      canRequest = features?.includes("request");
+      canRequest = features.includes("request");
       [...acks, ...dismissals].forEach((answer, index) => answered(answer, helloRefs[index]));
     },
     message: heard,

@@ -5,7 +5,7 @@ import type { Visibility } from "./attention.ts";
 import type { DeviceEvents } from "./device-types.ts";
 import { createNoticeFilter, type NoticeFilter } from "./notices.ts";
 import type { Outbox } from "../protocol/outbox.ts";
-import { advanced, changed, type ConfirmedMessage, type DeferMessage, isSettled, type Key, KEYS_MAX, keyOf, type OfferMessage, type ProgressMessage, type Revised, type UpdateMessage } from "../protocol/wire.ts";
+import { advanced, changed, type ConfirmedMessage, type DeferMessage, type Key, KEYS_MAX, keyOf, type OfferMessage, type ProgressMessage, type Revised, type UpdateMessage } from "../protocol/wire.ts";
 
 interface Held {
   /** As offered, with the progress confirmed since, and the newest payload. */
@@ -138,7 +138,7 @@ export function createScreen(outbox: Outbox, tell: DeviceEvents["tell"]): Screen
     },
     confirmed(confirm, isDismissal) {
       const key = keyOf(confirm);
-      if (isSettled(confirm.state)) settled.add(key);
+      if (confirm.settled) settled.add(key);
       if (settled.size > KEYS_MAX) settled.delete([...settled][0] as string);
       // A dismissal that settles nothing snoozes: it will be offered again.
       if (settled.has(key) || isDismissal) held.delete(key);

@@ -106,9 +106,9 @@ export class FakeLedger {
       else this.advance(one, device, step, stored);
     }
     const { id, window, steps, state } = one;
-    const confirm: ConfirmMessage = { type: "confirm", id, window, step: one.step, steps, state, yours: one.settledBy === device, at: this.tick() };
+    const confirm: ConfirmMessage = { type: "confirm", id, window, step: one.step, steps, state, yours: one.settledBy === device, settled: isSettled(state), at: this.tick() };
     this.fill();
-    return { ...confirm, settled: isSettled(state), ...(data !== undefined && { stored }) };
+    return { ...confirm, ...(data !== undefined && { stored }) };
   }
 
   /** Applies a holder's request to defer or resume a delivery. */

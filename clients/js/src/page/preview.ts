@@ -16,7 +16,7 @@ const TIMEOUT_MS = 10_000;
 const RETRY_FIRST_MS = 500;
 const RETRY_MAX_MS = 15_000;
 
-/** The error codes that no retry changes. Any other error may come from a proxy, or from a node of an older version. */
+/** The error codes that no retry changes. Any other error may come from a proxy. */
 const DEAD_LINKS: Readonly<Record<string, Phrase>> = { token_expired: "expired", unauthorized: "invalid", campaign_ended: "unavailable" };
 
 interface Attempt {
@@ -34,17 +34,13 @@ async function send(url: string, init?: RequestInit): Promise<Attempt> {
 /** Returns the preview, or the reason why the link is dead. It retries until then, and calls `onWait` after each failure. */
 export async function loadPreview(url: string, address: Address, onWait: (status: "offline" | "busy") => void): Promise<Preview | Phrase> {
   const endpoint = `${url}/s/api/preview`;
-  let mayUseHeader = true;
 
   const previewLink = async (token: string): Promise<Attempt> => {
     // Some CDNs remove `Authorization` from a GET.
     const posted = await send(endpoint, { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify({ token }) });
-    if (posted.result || !posted.response || isBusyResponse(posted.response) || !mayUseHeader) return posted;
-    // A node of 0.5.0 accepts only GET, and so may a proxy.
-    const fallback = await send(endpoint, { headers: { authorization: `Bearer ${token}` } });
-    // After a 404, the header is useless. More GETs could make a round-robin proxy send every POST to the older node.
-    mayUseHeader = fallback.response?.status !== 404;
-    return fallback;
+    if (posted.result || !posted.response || isBusyResponse(posted.response)) return posted;
+    // A proxy may accept only GET.
+    return send(endpoint, { headers: { authorization: `Bearer ${token}` } });
   };
 
   for (let waitMs = RETRY_FIRST_MS; ; waitMs = Math.min(2 * waitMs, RETRY_MAX_MS)) {

@@ -5,10 +5,7 @@ import { type Entry, fieldsOf, fitting, isDismissal, messageOf } from "./outbox.
 import type { Options } from "../types.ts";
 import { CLIENT, type ClientMessage, KEYS_MAX, sizeOf } from "./wire.ts";
 
-/**
- * Returns the hello, and the `ref`s of its acks followed by those of its dismissals. Entries that the welcome does not
- * answer must be sent as messages: an older server ignores the dismissals.
- */
+/** Returns the hello, and the `ref`s of its acks followed by those of its dismissals. */
 export function buildHello(options: Options, fields: object, entries: readonly Entry[]): [ClientMessage, refs: number[]] {
   // Offers that `when` holds back must not keep other offers waiting at the server.
   const max_in_flight = options.maxInFlight ?? (options.when && KEYS_MAX);

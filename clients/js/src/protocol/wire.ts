@@ -44,7 +44,7 @@ export interface OfferMessage extends Revised {
   readonly ends_in_ms?: number;
   /** Set by the device, not by the server: the local time at which `ends_in_ms` runs out. */
   endsAt?: number;
-  /** When the delivery may be shown after deferring it. Absent if the server does not support deferring. */
+  /** When the delivery may be shown after deferring it. Absent unless the hello has `defer`. */
   readonly resume?: "immediately" | "after_grant";
   /** Set by the device, not by the server: another tab has deferred the delivery. */
   readonly deferred?: boolean;
@@ -58,7 +58,7 @@ export interface DeferMessage extends Key {
   readonly deferred: boolean;
   /** Echoed in the grant. */
   readonly request: number;
-  /** The step whose target did not appear. Older servers ignore it. */
+  /** The step whose target did not appear. */
   readonly missing?: number;
 }
 
@@ -74,9 +74,8 @@ export interface ConfirmMessage extends Key {
   readonly steps: number;
   readonly state: DeliveryState;
   readonly yours: boolean;
-  /** Absent if the server is older than 0.3.0. */
-  readonly settled?: boolean;
-  /** Whether the message's data was stored. Absent without data, or if the server is older than 0.3.0. */
+  readonly settled: boolean;
+  /** Whether the message's data was stored. Absent without data. */
   readonly stored?: boolean;
   readonly at: number;
   readonly ref?: number;
@@ -124,9 +123,8 @@ export interface WelcomeMessage {
   readonly heartbeat_ms: number;
   readonly max_in_flight: number;
   readonly acks: readonly (ConfirmMessage | ErrorMessage)[];
-  /** Absent if the server ignored the hello's dismissals. */
-  readonly dismissals?: readonly (ConfirmMessage | ErrorMessage)[];
-  readonly features?: readonly string[];
+  readonly dismissals: readonly (ConfirmMessage | ErrorMessage)[];
+  readonly features: readonly string[];
   readonly link_schemes?: readonly string[];
 }
 
@@ -171,7 +169,7 @@ export type ServerMessage =
   | { readonly type: "caught_up" }
   | { readonly type: "report_use" }
   | { readonly type: "window"; readonly window: WindowFields }
-  | { readonly type: "pong"; readonly ref?: number; readonly server_time?: number }
+  | { readonly type: "pong"; readonly ref?: number; readonly server_time: number }
   | { readonly type: "bye"; readonly code: string; readonly reason: string; readonly reconnect: boolean; readonly after_ms: number };
 
 /** A message to the server. */

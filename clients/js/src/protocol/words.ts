@@ -2,7 +2,7 @@
  * From the words of the wire to those of the interface.
  */
 import type { Confirmed, Window } from "../types.ts";
-import { type ConfirmedMessage, isSettled, type OfferMessage, type WindowFields } from "./wire.ts";
+import type { ConfirmedMessage, OfferMessage, WindowFields } from "./wire.ts";
 
 export const windowOf = ({ id, opened_at, closes_at }: WindowFields): Window => ({ id, openedAt: opened_at, closesAt: closes_at });
 
@@ -15,10 +15,7 @@ export const offeredOf = ({ type: _type, at: _at, resume: _resume, deferred: _de
   nextStep,
 });
 
-export const confirmedOf = ({ type: _type, ref: _ref, data: _data, ...same }: ConfirmedMessage): Confirmed => ({
-  ...same,
-  settled: isSettled(same.state),
-});
+export const confirmedOf = ({ type: _type, ref: _ref, data: _data, ...same }: ConfirmedMessage): Confirmed => same;
 
 /** Returns a message without its tokens. */
 export const redacted = (message: object): Record<string, unknown> => {

@@ -66,8 +66,6 @@ export function createVisitorApi({ url, device }: Options, environment: Found, s
   return {
     async isActive() {
       const response = await call("visitors");
-      // An older server has no such route.
-      if (response.status === 404) return false;
       if (!response.ok) throw unexpected(response);
       return ((await response.json()) as { active?: unknown }).active === true;
     },

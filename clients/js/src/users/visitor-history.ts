@@ -17,7 +17,7 @@ interface Entry {
   readonly id: string;
   /** Only `merged` hides a campaign. Before the merge, the server decides whether it repeats. */
   readonly phase: "offered" | "settled" | "merged";
-  /** Absent for a direct publish, and if the server is older than 0.5.0. */
+  /** Absent for a direct publish, and in an entry that was stored with a server before 0.5.0. */
   readonly round: string | undefined;
   /** How long after settling the campaign repeats. Without a round, the offer's lifetime stands in. */
   readonly lifetimeMs: number;

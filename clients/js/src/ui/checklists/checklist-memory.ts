@@ -1,6 +1,6 @@
 /**
  * Keeps a checklist's state on this device: whether it is collapsed, and its ticks, which the server may lack. Ticks
- * are not sent before the checklist is shown, and a server of 0.4.0 replaces its ticks instead of adding to them.
+ * are not sent before the checklist is shown.
  */
 
 export interface Remembered {

@@ -181,6 +181,7 @@ export class Server {
       max_in_flight: 256,
       acks: (hello.acks as Answer[]).map((ack) => this.record(id, ack, false)),
       dismissals: ((hello.dismissals ?? []) as Answer[]).map((dismissal) => this.record(id, dismissal, true)),
+      features: ["dismissals"],
     });
     this.reopen(device, hello.open as Key[]);
     this.probeOthers(device);
