@@ -223,7 +223,6 @@ test("selectors leave out the author's data, and prefer a label to a position", 
   ]);
   await pickInApp(page.getByTitle("count"));
   const { page: _, ...result } = await resultOf("fay");
-  // An older console reads only `selector`.
   assert.deepEqual(result, { selector: "#menu > li:nth-of-type(2) > button", target: "#menu button", label: "Inbox" });
 });
 

@@ -4,7 +4,7 @@
 import type { OfferMessage } from "../protocol/wire.ts";
 import type { Deadlines } from "./for-views.ts";
 
-/** `serverNow` is unknown if the tab that has the connection runs an earlier version. The server then decides alone. */
+/** `serverNow` is unknown until the device has had a welcome. The server then decides alone. */
 export function deadlinesOf(offer: OfferMessage, serverNow: number | undefined): Deadlines {
   if (serverNow === undefined) return { ttlLeftMs: Infinity, opensWithinMs: Infinity };
   const ageMs = Math.max(serverNow - offer.at, 0);

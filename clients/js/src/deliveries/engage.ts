@@ -40,7 +40,6 @@ export const connect: Connect = (options) => {
   const queue = new Map<string, OfferMessage>();
   /** What was released waits for more than room: for a look. */
   const released = new Set<string>();
-  let canDefer: boolean | undefined;
   const pending: Pending = new Map();
   let said = 0;
   let isSeen: boolean | undefined;
@@ -138,7 +137,7 @@ export const connect: Connect = (options) => {
   });
 
   /** Returns whether a delivery may be shown now. */
-  const resume = (offer: OfferMessage, missing?: number): boolean => !(askToResume(offer, missing) && canDefer);
+  const resume = (offer: OfferMessage, missing?: number): boolean => !askToResume(offer, missing);
 
   /** The page's visibility has changed, or the app has begun or stopped to listen. */
   const looked = (hasReturned: boolean): void => {
@@ -282,11 +281,13 @@ export const connect: Connect = (options) => {
   };
 
   const status = (next: Status): void => {
-    const before = JSON.stringify(engage.state);
-    const { state, user, device, pending } = next;
     isResting = !page.update(next) || next.isResting;
     if (next.serverAheadMs !== undefined) serverClock.set(now() + next.serverAheadMs);
-    canDefer = next.canDefer;
+    setState(next);
+  };
+
+  const setState = ({ state, user, device, pending }: Pick<Status, "state" | "user" | "device" | "pending">): void => {
+    const before = JSON.stringify(engage.state);
     Object.assign(engage, { state, user, device, pending });
     if (state.name === "closed") abandon(state.code);
     if (before !== JSON.stringify(state)) emit("state", state);
@@ -381,7 +382,7 @@ export const connect: Connect = (options) => {
       page.stop();
       const saved = tabs?.close();
       const { user, device, pending } = engage;
-      status({ state: { name: "closed", code: "closed", reason: "closed" }, user, device, pending });
+      setState({ state: { name: "closed", code: "closed", reason: "closed" }, user, device, pending });
       await saved;
     },
   };

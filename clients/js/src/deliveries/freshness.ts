@@ -69,8 +69,7 @@ export function createFreshnessWatch(environment: Found, onSleep: () => void): F
       raise(awayMs > AWAY_MAX_MS ? "slept" : "returned");
     },
     update({ state, isResting, doubts }) {
-      // A device of an earlier version lists no doubts.
-      const isAware = doubt === undefined || !doubts || doubts.includes(doubt);
+      const isAware = doubt === undefined || doubts.includes(doubt);
       if (isAware && state.name === "open" && !isResting) freshness = "confirmed";
       return isAware;
     },

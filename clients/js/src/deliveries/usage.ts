@@ -14,7 +14,7 @@ import { keyOf, type OfferMessage } from "../protocol/wire.ts";
 const USED_KEY = "engage:used";
 
 /** Times in ms since the epoch (local clock), or 0 for never. */
-type UseTimes = Required<Pick<Presence, "usedAt" | "deviceUsedAt">>;
+type UseTimes = Pick<Presence, "usedAt" | "deviceUsedAt">;
 
 export interface Usage {
   times(): UseTimes;
@@ -97,9 +97,9 @@ export function createUsage(environment: Found): Usage {
     },
     ack: recordDeviceUse,
     update(status) {
-      isUseWanted = !!status.isUseWanted;
-      anyWindowUsedAt = Math.max(anyWindowUsedAt, status.usedAt ?? 0);
-      deviceUse.record(status.deviceUsedAt ?? 0);
+      isUseWanted = status.isUseWanted;
+      anyWindowUsedAt = Math.max(anyWindowUsedAt, status.usedAt);
+      deviceUse.record(status.deviceUsedAt);
     },
     offered(offer) {
       const hasMoved = offer.offer > 1 || offer.moved;

@@ -37,12 +37,9 @@ export function createAttention(environment: Found): Attention {
 
   return {
     record(presence) {
-      usedAt = Math.max(usedAt, presence.usedAt ?? 0);
-      // A tab of an earlier version reports only when it gets the focus or becomes visible.
-      const isEarlierVersion = presence.deviceUsedAt === undefined;
-      deviceUse.record(presence.deviceUsedAt ?? presence.usedAt ?? 0);
-      const isUse = isEarlierVersion ? presence.visible && !presence.isBeat : presence.isUse;
-      if (isUse && use === "wanted") use = "due";
+      usedAt = Math.max(usedAt, presence.usedAt);
+      deviceUse.record(presence.deviceUsedAt);
+      if (presence.isUse && use === "wanted") use = "due";
     },
     requestUse() {
       if (use !== "due") use = "wanted";

@@ -269,7 +269,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
         if (line.phase() === "open") line.send([message]);
       } else {
         if (message.type === "here") {
-          const { visible, usedAt = now(), open, waiting = [], words, isBeat, isReleased, doubt } = message;
+          const { visible, usedAt, open, waiting, words, isBeat, isReleased, doubt } = message;
           session.deviceId ||= message.device;
           const activeBefore = screen.active();
           const hasNewDoubt = doubt !== undefined && doubt !== screen.tabs.get(from)?.doubt;
@@ -278,7 +278,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
           attention.record(message);
           // A restored page may show a delivery that has ended since. Only a hello can find that out.
           if (open.filter((offer) => screen.adopt(offer, from)).length && /^open/.test(line.phase())) line.restart();
-          screen.setTabState(from, waiting, message.requests ?? []);
+          screen.setTabState(from, waiting, message.requests);
           for (const [n, word] of words) say(from, n, word);
           events.enqueue(message.events ?? []);
           requests.enqueue(message.requested ?? []);

@@ -1,6 +1,6 @@
 /**
- * The device's tracked events that have no response yet. They have their own storage key, because earlier versions of
- * the client would read an entry in the outbox as a dismissal.
+ * The device's tracked events that have no response yet. They have their own storage key, because an entry of the
+ * outbox without a step is a dismissal.
  */
 import type { Found } from "../platform/environment.ts";
 import type { EventError, EventResult, QueuedEvent } from "../protocol/hub.ts";

@@ -1,7 +1,7 @@
 /**
  * The entry of `engage-picker.js`. A tour's author selects an element, and the delivery completes with
- * `{selector, page}`. If a label can replace the selector's position, the result also has `label` and its `target`,
- * which an older console ignores. `records` lists the segments of `page` that probably name the author's records.
+ * `{selector, page}`. If a label can replace the selector's position, the result also has `label` and its `target`.
+ * `records` lists the segments of `page` that probably name the author's records.
  */
 import type { Delivery } from "../types.ts";
 import { focused } from "../ui/host-page/target.ts";
@@ -45,10 +45,7 @@ const isInView = (event: Event): boolean =>
  */
 const wherePatternOf = (path: string): string => barePath(path) + (isHashRoute(path) ? "" : (/^#!?\/[^?]*/.exec(location.hash)?.[0] ?? ""));
 
-/**
- * Runs the picker until the delivery ends or `stopped` aborts. `path` returns the app's current path. Older views pass
- * no `user`.
- */
+/** Runs the picker until the delivery ends or `stopped` aborts. `path` returns the app's current path. */
 export function pick(delivery: Delivery, path: () => string, stopped: AbortSignal, user?: string): void {
   if (stopped.aborted || delivery.signal.aborted) return;
   const lifetime = new AbortController();

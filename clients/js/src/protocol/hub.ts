@@ -26,7 +26,7 @@ export interface QueuedEvent {
 
 export type EventError = readonly [code: string, message: string, retry?: boolean];
 
-/** The server has accepted an event, or the event has failed permanently. Earlier versions ignore this message. */
+/** The server has accepted an event, or the event has failed permanently. */
 export interface EventResult {
   readonly type: "tracked";
   readonly id: string;
@@ -41,7 +41,7 @@ export interface QueuedRequest {
   readonly endsAt: number;
 }
 
-/** The result of a request, or else the fields of an error. Earlier versions ignore this message. */
+/** The result of a request, or else the fields of an error. */
 export interface RequestResponse {
   readonly type: "requested";
   readonly ref?: number;
@@ -55,14 +55,14 @@ export interface RequestResponse {
 export interface Presence {
   readonly type: "here";
   readonly visible: boolean;
-  /** When the person last came to it, or took to its window, ms since the epoch. An earlier version doesn't tell, nor does it know of `waiting`. */
-  readonly usedAt?: number;
-  /** When the user last used any tab, as far as this tab knows. Earlier versions send none of these four fields. */
-  readonly deviceUsedAt?: number;
+  /** When the person last came to it, or took to its window, ms since the epoch. */
+  readonly usedAt: number;
+  /** When the user last used any tab, as far as this tab knows. */
+  readonly deviceUsedAt: number;
   /** The user has just used the tab. */
   readonly isUse?: boolean;
   /** The app has hidden or closed the client, so its deliveries may move to another device immediately. */
-  readonly isReleased?: boolean;
+  readonly isReleased: boolean;
   /** Changes when the tab returns or wakes. The device then asks the server whether its deliveries are still due. */
   readonly doubt?: number;
   /** The person did nothing: the tab asks whether the device is there, or tells what it shows. */
@@ -70,14 +70,14 @@ export interface Presence {
   /** What it has. */
   readonly open: readonly OfferMessage[];
   /** What of all that it has is not on the screen, by key. */
-  readonly waiting?: readonly string[];
+  readonly waiting: readonly string[];
   /** Its deferrals, and its requests to resume that have no grant yet. */
-  readonly requests?: readonly DeferMessage[];
+  readonly requests: readonly DeferMessage[];
   /** What it has no answer to. */
   readonly words: readonly (readonly [n: number, word: Word])[];
-  /** Events to send. They have no message type of their own, because earlier versions treat unknown types as `gone`. */
+  /** Events to send. They have no message type of their own, because a device treats unknown types as `gone`. */
   readonly events?: readonly QueuedEvent[];
-  /** Requests for campaigns to send. Earlier versions ignore them. */
+  /** Requests for campaigns to send. */
   readonly requested?: readonly QueuedRequest[];
   /** The device's id, where the tab has heard of it. */
   readonly device: string;
@@ -105,7 +105,7 @@ export type ToTab =
   | RequestResponse
   | { readonly type: "window"; readonly event: Window }
   | { readonly type: "answer"; readonly n: number; readonly answer: Answer }
-  /** The tab's acks and dismissals up to `n` are in a store that the next visit reads. Earlier versions ignore this. */
+  /** The tab's acks and dismissals up to `n` are in a store that the next visit reads. */
   | { readonly type: "saved"; readonly n: number }
   | { readonly type: "status"; readonly status: Status }
   | { readonly type: "message"; readonly event: Traffic }
@@ -118,17 +118,17 @@ export interface Status {
   readonly user: string | undefined;
   readonly device: string;
   readonly pending: number;
-  /** It counts as open, but has no connection, or one of which nobody knows whether it is alive. An earlier version doesn't tell. */
-  readonly isResting?: boolean;
-  /** The device forwards requests to defer. An earlier version does not, so no grant would arrive. */
-  readonly canDefer?: boolean;
-  /** The latest `usedAt` and `deviceUsedAt` of all tabs. Earlier versions send neither. */
-  readonly usedAt?: number;
-  readonly deviceUsedAt?: number;
+  /** It counts as open, but has no connection, or one of which nobody knows whether it is alive. */
+  readonly isResting: boolean;
+  /** A tab of 0.8.0 waits for grants only if this is set. */
+  readonly canDefer: true;
+  /** The latest `usedAt` and `deviceUsedAt` of all tabs. */
+  readonly usedAt: number;
+  readonly deviceUsedAt: number;
   /** The server has asked for the next use. */
-  readonly isUseWanted?: boolean;
+  readonly isUseWanted: boolean;
   /** The tabs' latest doubts. `isResting` is true until the server has answered them. */
-  readonly doubts?: readonly number[];
+  readonly doubts: readonly number[];
   /** How far the server's clock is ahead of the local clock. */
   readonly serverAheadMs?: number;
 }

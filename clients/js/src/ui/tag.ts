@@ -18,14 +18,7 @@ interface Running {
   /** The tag's settings as JSON. */
   readonly settings: string;
   isClosed?: boolean;
-  /** The name of `isClosed` in the minified `engage-ui.js` of 0.4.0. */
-  P?: boolean;
   stop?(): void;
-}
-
-function setClosed(running: Running, isClosed: boolean): void {
-  running.isClosed = isClosed;
-  running.P = isClosed;
 }
 
 /** Returns the running clients by node URL. All copies of the script on a page share them. */
@@ -50,8 +43,10 @@ function startWithSettings(settings: DOMStringMap, tag: HTMLElement | undefined,
     mergeVisitor: isOn(settings.mergeVisitor),
     views: { lang },
     onClient(engage) {
-      setClosed(running, false);
-      engage.on("state", ({ name }) => name === "closed" && setClosed(running, true));
+      running.isClosed = false;
+      engage.on("state", ({ name }) => {
+        if (name === "closed") running.isClosed = true;
+      });
       (tag?.isConnected ? tag : document).dispatchEvent(new CustomEvent<Engage>("engage", { detail: engage, bubbles: true }));
       trackPageEvents(engage);
     },
@@ -84,7 +79,7 @@ function startOnce(address: string, tag: HTMLScriptElement | undefined, given: D
   if (!tokenUrl && !token && !isOn(visitors)) throw new Error("data-token-url is empty; hint: set it to your endpoint that returns the signed-in user's token");
   const running = { settings: JSON.stringify([tokenUrl, token, device, lang, visitors, mergeVisitor]) };
   const previous = runningClients().get(url);
-  if (previous?.settings === running.settings && !previous.isClosed && !previous.P) return;
+  if (previous?.settings === running.settings && !previous.isClosed) return;
   previous?.stop?.();
   // An app changes its address without a new page: what is relative means the one where it began.
   startWithSettings({ ...given, url, tokenUrl: tokenUrl && new URL(tokenUrl, document.baseURI).href }, tag, running);
