@@ -1,4 +1,4 @@
-// Measures the main-thread CPU time that the script tag costs a page, for the checkout's bundle and for 0.6.0.
+// Measures the main-thread CPU time that the script tag costs a page, for the checkout's bundle and for 0.8.0.
 //
 //   ENGAGE_BIN=target/dist/engage node benches/page-cost.mjs [PATTERN]
 //
@@ -19,7 +19,7 @@ const SAMPLES = 7;
 const SAMPLE_MS = 10_000;
 
 const CURRENT = readFileSync(new URL("../web/generated/engage-ui.js", import.meta.url));
-const RELEASED = gunzipSync(readFileSync(new URL("../tests/browser/released/df277f4-engage-ui.js.gz", import.meta.url)));
+const RELEASED = gunzipSync(readFileSync(new URL("../tests/browser/released/a4dfb19-engage-ui.js.gz", import.meta.url)));
 const BUNDLES = [CURRENT, RELEASED];
 
 const SURVEY = { kind: "survey", questions: [{ id: "why", type: "text", title: "What is missing?" }] };
@@ -102,7 +102,7 @@ async function openTab(bundle, script, view) {
 
 try {
   console.error(`Chromium ${browser.version()}, milliseconds of CPU time per second`);
-  console.log("| Page | View | Page with an idle tag | Added by the view | Added with 0.6.0 |\n|---|---|---|---|---|");
+  console.log("| Page | View | Page with an idle tag | Added by the view | Added with 0.8.0 |\n|---|---|---|---|---|");
   for (const { name, script, views } of PAGES) {
     const selected = views.filter((view) => pattern.test(`${name}: ${view}`));
     if (!selected.length) continue;

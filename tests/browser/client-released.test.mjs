@@ -1,4 +1,4 @@
-// The current client beside released clients: in other tabs, on the same page, and with each other's stored data.
+// The current client beside that of 0.8.0, in other tabs and on the same page, and with the data that releases stored.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -15,8 +15,12 @@ import { startPages } from "./lib/ui-site.mjs";
 import { until } from "./lib/wait.mjs";
 
 const CURRENT = "current";
-const SINCE_0_4_0 = ["7caf48e", "5274d2f", "df277f4", "9293ea4", "a4dfb19"];
-const RELEASES = ["1f145af", "f9d87e2", "3bbb3be", "db8544f", ...SINCE_0_4_0];
+/** The releases that can run beside the current client. */
+const SUPPORTED = ["a4dfb19"];
+/** Releases 0.4.0 to 0.7.0, which only write data for the current client to read. */
+const EARLIER = ["7caf48e", "5274d2f", "df277f4", "9293ea4"];
+/** Both orders of each supported release and the current client. */
+const PAIRS = SUPPORTED.flatMap((release) => [[release, CURRENT], [CURRENT, release]]);
 
 let browser, app, site, node, proxy, protocol, context, faults, user;
 let testCount = 0;
@@ -49,9 +53,6 @@ afterEach(async () => {
 
 after(() => Promise.all([browser?.close(), app?.close(), site?.close(), proxy?.close(), node?.remove()]));
 
-/** Both orders of a release and the current client. */
-const pairsWith = (release) => [[release, CURRENT], [CURRENT, release]];
-
 /** Answers a page's requests for `url` with a version of the bundle `name`. */
 function serveBundle(page, version, name, url = `**/${name}`) {
   const read = (path) => readFileSync(new URL(path, import.meta.url));
@@ -79,7 +80,7 @@ describe("tabs", () => {
     return tab;
   }
 
-  for (const [leading, following] of RELEASES.flatMap(pairsWith)) {
+  for (const [leading, following] of PAIRS) {
     test(`a ${following} tab shares the device of a ${leading} leader, and takes over`, async () => {
       const leader = await loadTab(leading);
       const follower = await loadTab(following);
@@ -98,9 +99,7 @@ describe("tabs", () => {
       assert.equal(await deviceOf(follower), device);
       assert.deepEqual([...leader.faults, ...follower.faults], []);
     });
-  }
 
-  for (const [leading, following] of SINCE_0_4_0.flatMap(pairsWith)) {
     test(`a ${following} tab tracks and requests through a ${leading} leader`, async () => {
       await loadTab(leading);
       const follower = await loadTab(following);
@@ -122,7 +121,7 @@ function dropBeacons() {
   window.fetch = (url, init) => (init?.keepalive ? Promise.reject(new TypeError("offline")) : fetch(url, init));
 }
 
-for (const [writer, reader] of SINCE_0_4_0.flatMap(pairsWith)) {
+for (const [writer, reader] of [...EARLIER.map((release) => [release, CURRENT]), ...PAIRS]) {
   describe(`${reader} reads what ${writer} stored`, () => {
     async function openViews(version, identity = `data-token="${token(user)}"`) {
       const page = await context.newPage();
@@ -194,7 +193,7 @@ for (const [writer, reader] of SINCE_0_4_0.flatMap(pairsWith)) {
   });
 }
 
-for (const [first, second] of SINCE_0_4_0.flatMap(pairsWith)) {
+for (const [first, second] of PAIRS) {
   test(`a ${second} script tag replaces the client of a ${first} tag only after it has closed`, async () => {
     const page = await context.newPage();
     await page.goto(site.add({ script: SCRIPT, tag: "", policy: "connect-src *" }));

@@ -1,4 +1,4 @@
-// A question that is added to a running survey, with the views of every release that has views.
+// A question that is added to a running survey, with the current views and those of 0.8.0.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -6,17 +6,7 @@ import { press, sees, textbox, setUpViews } from "./lib/ui-live.mjs";
 
 const live = setUpViews();
 
-const RELEASES = {
-  current: undefined,
-  "0.1.0": "f9d87e2",
-  "0.2.0": "3bbb3be",
-  "0.3.0": "db8544f",
-  "0.4.0": "7caf48e",
-  "0.5.0": "5274d2f",
-  "0.6.0": "df277f4",
-  "0.7.0": "9293ea4",
-  "0.8.0": "a4dfb19",
-};
+const RELEASES = { current: undefined, "0.8.0": "a4dfb19" };
 
 /** Launches or edits a survey with one text question per letter, and waits until these pages have it. */
 async function ask(ids, ...pages) {
@@ -73,17 +63,16 @@ for (const [version, release] of Object.entries(RELEASES)) {
       await live.reaches({ state: "completed", data: dataOf("abxy") });
     });
 
-    const resumes = !release || version >= "0.6.0";
-    test(`a survey with one step ${resumes ? "resumes" : "starts again"} after a reload`, async () => {
+    test("a survey with one step resumes after a reload", async () => {
       await ask("a");
       const page = await live.open({ release });
       await textbox(page, "a").waitFor();
       await ask("ax", page);
       await answer(page, "a");
       await sees(page, "x");
-      if (resumes) await live.reaches({ state: "shown", step: 0, data: dataOf("a") });
+      await live.reaches({ state: "shown", step: 0, data: dataOf("a") });
       await page.reload();
-      await answer(page, resumes ? "x" : "ax");
+      await answer(page, "x");
       await live.reaches({ state: "completed", steps: 1, data: dataOf("ax") });
     });
 
