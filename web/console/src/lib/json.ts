@@ -21,7 +21,10 @@ export function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === "object" && value !== null && !Array.isArray(value) && !JSON.isRawJSON?.(value);
 }
 
-/** Compares two JSON values, ignoring the order of keys. */
+/**
+ * Compares two JSON values, ignoring the order of keys. Unlike `dequal`, it treats an undefined field as absent, and
+ * `constructor` as an ordinary key. Otherwise the editor would report changes that the user did not make.
+ */
 export function isSameJson(left: unknown, right: unknown): boolean {
   const sortKeys = (_: string, value: unknown): unknown =>
     isObject(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value;
