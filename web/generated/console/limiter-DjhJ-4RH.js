@@ -1,1 +1,0 @@
-function e(e){let t=[],n=0;return async(r,i)=>{n<e?n+=1:await new Promise(e=>t.push(e));try{return r.throwIfAborted(),await i()}finally{let e=t.shift();e?e():--n}}}export{e as t};
