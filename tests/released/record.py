@@ -18,7 +18,7 @@ from typing import Any
 
 from node import KEYS, SECRET, SECRETS, Answer, Device, Node, Settings, token
 
-FOLDER = pathlib.Path(__file__).parent / "recording"
+FOLDER = pathlib.Path(__file__).parent / "a4dfb19" / "recording"
 
 # Of one user, so that one more is soon there.
 CONNECTIONS_MAX = 3
