@@ -84,11 +84,13 @@ test("somebody new goes down the list, every point ticks itself, and nothing is 
   await done("7 of 9");
   await it.button("phone", "look").click();
   await Promise.all([it.screen("phone").getByText("Thank you!").waitFor(), it.reply("phone", 3)]);
-  await it.button("laptop", "network").click();
-  await it.connected("laptop");
 
   await it.page.locator("#bring-back").click();
   await done("8 of 9");
+  // Going online starts only one attempt. If that reached the killed node, the next could be 30 seconds later.
+  await it.page.locator('.node[data-state="up"]').nth(2).waitFor();
+  await it.button("laptop", "network").click();
+  await it.connected("laptop");
   await it.page.getByRole("button", { name: "Publish again" }).first().click();
   await done("all done");
   assert.match((await it.answer()).text, /duplicate: already completed/);
