@@ -91,8 +91,9 @@ class Pool:
         # Called with the user and the message for each offer.
         self.on_offer: Callable[[str, dict[str, Any]], None] = lambda user, offer: None
 
-    def add(self, user: str, stay_s: float | None = None) -> None:
-        self._connect(Client(user, sign_token(user), stay_s))
+    def add(self, user: str, stay_s: float | None = None, port: int | None = None) -> None:
+        """Connects a new client. `port` applies only to its first attempt."""
+        self._connect(Client(user, sign_token(user), stay_s), port)
 
     def at(self, due: float, action: Callable[[], None]) -> None:
         heapq.heappush(self.timers, (due, next(self.timer_ids), action))
@@ -127,13 +128,13 @@ class Pool:
         while self.timers and self.timers[0][0] <= now:
             heapq.heappop(self.timers)[2]()
 
-    def _connect(self, client: Client) -> None:
+    def _connect(self, client: Client, port: int | None = None) -> None:
         attempt = next(self.attempts)
         stream = socket.socket(socket.AF_INET, socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
         stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         stream.setsockopt(socket.IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, 1)
         stream.bind((self.sources[attempt % SOURCES_PER_POOL], 0))
-        connection = Connection(client, stream, self.ports[attempt % len(self.ports)])
+        connection = Connection(client, stream, port or self.ports[attempt % len(self.ports)])
         # A failure to connect surfaces in the first write.
         stream.connect_ex(("127.0.0.1", connection.port))
         self.connections[stream.fileno()] = connection
@@ -181,8 +182,7 @@ class Pool:
             if not head.startswith(b"HTTP/1.1 101"):
                 raise ConnectionError(f"HTTP status {head[9:12].decode()}")
             connection.is_upgraded, data = True, rest
-            acks = [{"id": name, "window": window, "step": 1} for name, window in connection.client.acks.items()]
-            output = frame(TEXT, json.dumps({"type": "hello", "token": connection.client.token, "device": "browser", "acks": acks}).encode())
+            output = frame(TEXT, json.dumps(self._hello(connection.client)).encode())
         while len(data) >= 2:
             start = {126: 4, 127: 10}.get(data[1], 2)
             end = start + (data[1] if start == 2 else int.from_bytes(data[2:start]))
@@ -200,6 +200,10 @@ class Pool:
         connection.unread = data
         if output and not connection.is_leaving:
             connection.socket.sendall(output)
+
+    def _hello(self, client: Client) -> dict[str, Any]:
+        acks = [{"id": name, "window": window, "step": 1} for name, window in client.acks.items()]
+        return {"type": "hello", "token": client.token, "device": "browser", "acks": acks}
 
     def _handle(self, connection: Connection, message: dict[str, Any]) -> bytes:
         """Handles one server message and returns the frames to send."""
