@@ -1,0 +1,1 @@
+../scale/generators.py
