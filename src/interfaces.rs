@@ -1,7 +1,7 @@
 //! Traits that decouple the modules from each other.
 //!
 //! Actors and HTTP routes reach the shards through [`Propose`] and [`Read`]. Shards reach the actors through
-//! [`EffectSink`]. The submodules cover the cluster, the network and client sessions. The `node` module wires in the real
+//! [`EffectSink`]. The submodules cover the cluster and the network. The `node` module wires in the real
 //! implementations, and tests supply their own. This module imports only the ledger's types.
 
 pub(crate) mod backup;
@@ -16,7 +16,6 @@ pub mod peers;
 pub mod network;
 pub(crate) mod read;
 pub mod replicas;
-pub mod session;
 pub(crate) mod shed;
 #[cfg(test)]
 pub(crate) mod testing;

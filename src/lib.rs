@@ -37,7 +37,7 @@ pub mod shard;
 pub mod cluster;
 #[cfg(feature = "server")]
 #[doc(hidden)]
-pub mod owner;
+pub mod session;
 #[cfg(feature = "server")]
 #[doc(hidden)]
 pub mod edge;

@@ -14,8 +14,6 @@ pub mod owners;
 pub mod peers;
 #[path = "../../src/interfaces/read.rs"]
 pub mod read;
-#[path = "../../src/interfaces/session.rs"]
-pub mod session;
 
 /// A stub of the server's type, because the fuzz targets propose no commands.
 pub enum ProposeError {

@@ -34,7 +34,7 @@ pub mod telemetry {
 
 pub mod protocol;
 
-pub mod owner;
+pub mod session;
 
 pub mod edge;
 

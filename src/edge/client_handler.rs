@@ -7,17 +7,14 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use super::Edge;
-use super::admission::{self, HelloOrigin};
+use super::authentication::{self, HelloOrigin};
 use super::client_queue::{ClientQueue, Outgoing};
 use super::connections::OpenConnection;
-use super::outbox::{Ending, Outbox as _};
+use super::open_session::OpenSession;
 use super::rate::{Bucket, Rate, Verdict};
-use super::session::ClientRequest;
-use super::sessions::OpenSession;
 use super::token_keys::RefreshDone;
 use super::tracking::{ClientEvent, Tracking};
 use super::wire::Violation;
-use crate::interfaces::session::DeviceMessage;
 use crate::ledger::model::command::Departure;
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::protocol::batch::Batch;
@@ -28,6 +25,9 @@ use crate::protocol::hello::Hello;
 use crate::protocol::rejection::Rejection;
 use crate::protocol::server_message::ServerMessage;
 use crate::protocol::token::Claims;
+use crate::session::edge::outbox::{Ending, Outbox as _};
+use crate::session::edge::session::ClientRequest;
+use crate::session::messages::DeviceMessage;
 use crate::telemetry::names;
 use crate::util::clock;
 
@@ -105,7 +105,7 @@ impl ClientHandler {
 
     /// Input is ignored once the connection is closing, except after a merge: acks then still apply to the new ID.
     fn ignores_input(&self) -> bool {
-        self.is_closing() && !self.session.as_ref().is_some_and(|session| session.handle.is_led_on())
+        self.is_closing() && !self.session.as_ref().is_some_and(|session| session.handle.is_merged())
     }
 
     /// Closes the connection because of a protocol violation.
@@ -249,7 +249,7 @@ impl ClientHandler {
     fn handle_message(&mut self, message: ClientMessage, responses: &mut Batch) -> Result<Option<ClientRequest>, Rejection> {
         counter!(names::MESSAGES_RECEIVED_TOTAL, "type" => message.kind()).increment(1);
         if let Some(session) = &self.session {
-            admission::permit(session.access, &message)?;
+            authentication::permit(session.access, &message)?;
         }
         match message {
             ClientMessage::Hello(_) | ClientMessage::HelloWithUse(..) => {
@@ -290,10 +290,10 @@ impl ClientHandler {
             Ok(claims) => claims,
             Err(error) => {
                 counter!(names::REFUSED_CREDENTIALS_TOTAL, "kind" => "token").increment(1);
-                return self.close_with_error(&admission::refusal(error));
+                return self.close_with_error(&authentication::refusal(error));
             }
         };
-        if let Err(refusal) = admission::check_renewal(&claims, &session.user, &session.device, session.access) {
+        if let Err(refusal) = authentication::check_renewal(&claims, &session.user, &session.device, session.access) {
             return self.close_with_error(&refusal);
         }
         self.open.queue.renew(claims.expires_at_ms);

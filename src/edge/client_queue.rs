@@ -10,14 +10,14 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 
-use super::outbox::{Ending, Outbox, OutboxError, Queued};
 use super::socket_handle::SocketHandle;
 use crate::ledger::model::ids::ConnectionId;
 use crate::ledger::model::time::Millis;
-use crate::owner::limits::Limits;
 use crate::protocol::batch::Batch;
 use crate::protocol::code::Code;
 use crate::protocol::rejection::Rejection;
+use crate::session::edge::outbox::{Ending, Outbox, OutboxError, Queued};
+use crate::session::limits::Limits;
 use crate::util::clock;
 
 /// Batches are combined into frames of about this size.

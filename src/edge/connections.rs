@@ -10,18 +10,18 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use super::admission::Admitted;
 use super::client_queue::{ClientQueue, Due, Kind, Outgoing};
 use super::connect_rate::ConnectRate;
-use super::outbox::{Ending, Outbox};
 use super::socket_handle::SocketHandle;
-use super::visitor_limits::VisitorLimit;
 use super::wire::Violation;
 use crate::ledger::model::ids::{ConnectionId, EdgeId};
-use crate::owner::limits::Limits;
 use crate::protocol::code::Code;
 use crate::protocol::rejection::Rejection;
 use crate::protocol::server_message::Bye;
+use crate::session::edge::hello::VerifiedHello;
+use crate::session::edge::outbox::{Ending, Outbox};
+use crate::session::edge::visitor_limits::VisitorLimit;
+use crate::session::limits::Limits;
 use crate::telemetry::names;
 use crate::util::clock;
 use crate::util::overload::Overload;
@@ -223,7 +223,7 @@ impl Connections {
 
     /// Returns the `bye` for a client that must come back later. This needs the hello, because only its token tells
     /// whether the client is a visitor. A rejected handshake could not carry a delay to a browser either.
-    pub(super) fn turn_away(&self, hello: &Admitted) -> Option<Bye> {
+    pub(super) fn turn_away(&self, hello: &VerifiedHello) -> Option<Bye> {
         if hello.access.is_visitor() {
             return self.limit_for_visitor(hello).map(VisitorLimit::turn_away);
         }
@@ -232,7 +232,7 @@ impl Connections {
         Some(Bye { code: Code::RateLimited, reason: "the node is receiving too many new connections", after_ms })
     }
 
-    fn limit_for_visitor(&self, Admitted { attach, .. }: &Admitted) -> Option<VisitorLimit> {
+    fn limit_for_visitor(&self, VerifiedHello { attach, .. }: &VerifiedHello) -> Option<VisitorLimit> {
         let connections_max = self.limits.connections_max;
         if self.count() > connections_max - connections_max / 5 {
             return Some(VisitorLimit::Connections);

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use metrics::counter;
 
 use super::connections::Connections;
-use super::sessions::Sessions;
 use crate::interfaces::shed::ShedLocal;
 use crate::ledger::model::ids::ConnectionId;
+use crate::session::edge::sessions::Sessions;
 use crate::telemetry::names;
 
 /// Implements [`ShedLocal`].
@@ -48,7 +48,7 @@ fn choose(mut ids: Vec<ConnectionId>, count: usize, is_holding: impl Fn(Connecti
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::edge::testing::fakes::connection;
+    use crate::session::testing::fakes::connection;
 
     #[test]
     fn old_idle_connections_are_chosen_first() {

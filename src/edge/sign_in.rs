@@ -7,11 +7,9 @@ use std::time::Duration;
 use tracing::warn;
 
 use super::Edge;
-use super::admission::{self, Admitted, HelloOrigin};
+use super::authentication::{self, HelloOrigin};
 use super::client_queue::ClientQueue;
-use super::outbox::{Ending, Outbox as _};
-use super::session_handle::SessionHandle;
-use super::sessions::OpenSession;
+use super::open_session::OpenSession;
 use crate::interfaces::calls::CallError;
 use crate::ledger::model::command::{Ack, By};
 use crate::ledger::model::ids::UserId;
@@ -21,6 +19,9 @@ use crate::protocol::hello::Hello;
 use crate::protocol::rejection::Rejection;
 use crate::protocol::token::{Access, Claims};
 use crate::services::merges::{MergeError, Merges, TokenHolder};
+use crate::session::edge::hello::VerifiedHello;
+use crate::session::edge::outbox::{Ending, Outbox as _};
+use crate::session::edge::session_handle::SessionHandle;
 use crate::telemetry::names;
 
 impl Edge {
@@ -39,16 +40,16 @@ impl Edge {
     ) -> Result<OpenSession, Rejection> {
         let verifier = self.keys.verifier_for(hello.token.as_ref().map(|token| token.0.as_str()));
         let visitor_token = hello.visitor_token.clone();
-        let mut admitted = admission::admit(&verifier, hello, origin)?;
-        if let Some(bye) = self.connections.turn_away(&admitted) {
+        let mut verified = authentication::authenticate(&verifier, hello, origin)?;
+        if let Some(bye) = self.connections.turn_away(&verified) {
             queue.close(Ending::bye(bye));
             return Err(Rejection::new(bye.code, bye.reason));
         }
-        if let Some(token) = visitor_token.filter(|_| admitted.access == Access::User) {
-            admitted.visitor = self.verify_visitor(&token, origin.wall_ms).filter(|visitor| visitor.user != admitted.user).map(Box::new);
+        if let Some(token) = visitor_token.filter(|_| verified.access == Access::User) {
+            verified.visitor = self.verify_visitor(&token, origin.wall_ms).filter(|visitor| visitor.user != verified.user).map(Box::new);
         }
-        let merge = VisitorMerge::of(&admitted);
-        let session = OpenSession::attach(&self.sessions, queue, admitted, idle);
+        let merge = VisitorMerge::of(&verified);
+        let session = OpenSession::attach(&self.sessions, queue, verified, idle);
         if let Some(merge) = merge {
             // The hello times out after the whole request timeout.
             let timeout = Duration::from_millis(self.limits.request_timeout_ms / 2);
@@ -74,17 +75,17 @@ struct VisitorMerge {
 }
 
 impl VisitorMerge {
-    fn of(admitted: &Admitted) -> Option<VisitorMerge> {
-        let visitor = admitted.visitor.as_ref()?;
+    fn of(verified: &VerifiedHello) -> Option<VisitorMerge> {
+        let visitor = verified.visitor.as_ref()?;
         // A token without `iat` gets 1, which is earlier than any sign-out time.
         let holder = |user: &UserId, issued_at: u64| TokenHolder {
             user: user.clone(),
-            by: By { issued_at: issued_at.max(1), ..By::posted(admitted.attach.device.clone()) },
+            by: By { issued_at: issued_at.max(1), ..By::posted(verified.attach.device.clone()) },
         };
         Some(VisitorMerge {
-            user: holder(&admitted.user, admitted.attach.issued_at),
+            user: holder(&verified.user, verified.attach.issued_at),
             visitor: holder(&visitor.user, visitor.issued_at),
-            acks: admitted.attach.acks.clone(),
+            acks: verified.attach.acks.clone(),
         })
     }
 

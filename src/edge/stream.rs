@@ -9,7 +9,7 @@ use std::task::{Context, Poll};
 
 use super::client_queue::Outgoing;
 use super::connections::OpenConnection;
-use super::sessions::OpenSession;
+use super::open_session::OpenSession;
 
 /// An event stream. The HTTP server drops it when the client disconnects.
 pub struct Events {

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use tokio::sync::Semaphore;
 
 use super::client_queue::ClientQueue;
-use super::outbox::{Ending, Outbox as _, OutboxError};
 use crate::interfaces::calls::CallError;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::targeting::trigger::Event;
@@ -14,6 +13,7 @@ use crate::protocol::code::Code;
 use crate::protocol::rejection::Rejection;
 use crate::protocol::server_message::ServerMessage;
 use crate::services::tracking::{EventError, Events};
+use crate::session::edge::outbox::{Ending, Outbox as _, OutboxError};
 
 /// Maximum number of events without a response on one connection.
 const IN_FLIGHT_MAX: usize = 64;

@@ -18,11 +18,11 @@ use super::middleware::origin::{self, Origin};
 use super::problem::{self, Problem};
 use super::state::Api;
 use crate::config::Secret;
-use crate::edge::visitor_limits::VisitorLimit;
 use crate::ledger::model::ids::UserId;
 use crate::protocol::code::Code;
 use crate::protocol::server_message::Bye;
 use crate::services::campaigns::Campaigns;
+use crate::session::edge::visitor_limits::VisitorLimit;
 use crate::util::clock;
 use crate::util::rng::rng;
 

@@ -35,7 +35,7 @@ pub enum Service {
     Raft = 1,
     /// Balancer operations for a shard's leader.
     Shard = 2,
-    /// Between an edge and an owner: [`super::session`].
+    /// Between an edge and an owner: `session::messages`.
     Session = 3,
     /// Calls and reads forwarded to a user's owner.
     Call = 4,

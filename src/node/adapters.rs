@@ -19,7 +19,7 @@ use crate::interfaces::ProposeError;
 use crate::interfaces::network::{LinkUp, LinkWatch};
 use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
-use crate::owner::registry::Registry;
+use crate::session::owner::registry::Registry;
 use crate::shard::{ChangeError, Leave, Members, Shards};
 
 /// The timeout of a metadata group proposal. A proposal that times out may still be applied.

@@ -35,8 +35,6 @@ use crate::cluster::status::ClusterStatus;
 use crate::cluster::wall_clocks::WallClocks;
 use crate::config::{Config, Limits};
 use crate::edge::connections::Connections;
-use crate::edge::service::SessionService;
-use crate::edge::sessions::Sessions;
 use crate::edge::shed::Shedder;
 use crate::interfaces::backup::EXPORTS_MAX;
 use crate::interfaces::calls::Users;
@@ -44,7 +42,9 @@ use crate::interfaces::network::Network;
 use crate::interfaces::owners::Owners as _;
 use crate::interfaces::peers::{NodeId, Service};
 use crate::interfaces::shed::Shed;
-use crate::owner::registry::Registry;
+use crate::session::edge::sessions::Sessions;
+use crate::session::owner::registry::Registry;
+use crate::session::service::SessionService;
 use crate::shard::Shards;
 
 /// How long a single node waits for its shards to become ready.

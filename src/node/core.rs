@@ -28,8 +28,6 @@ use crate::cluster::meta::group::Meta;
 use crate::config::{self, Config, Secret};
 use crate::edge::Edge;
 use crate::edge::connections::Connections;
-use crate::edge::routes::Routes;
-use crate::edge::sessions::Sessions;
 use crate::edge::token_keys::TokenKeys;
 use crate::http::admin::cluster::Cluster;
 use crate::http::admin::health;
@@ -48,12 +46,14 @@ use crate::interfaces::network::{IdentityRejection, Network};
 use crate::interfaces::peers::NodeId;
 use crate::interfaces::peers::Service;
 use crate::ledger::model::ids::EdgeId;
-use crate::owner::limits::Limits;
-use crate::owner::registry::ActorThread;
-use crate::owner::registry::Registry;
 use crate::services::campaigns::Campaigns;
 use crate::services::merges::Merges;
 use crate::services::webhooks::{Hooks, Post};
+use crate::session::edge::routes::Routes;
+use crate::session::edge::sessions::Sessions;
+use crate::session::limits::Limits;
+use crate::session::owner::registry::ActorThread;
+use crate::session::owner::registry::Registry;
 use crate::shard::config::Tuning;
 use crate::shard::{Home, Identity, ShardPorts, Shards};
 
@@ -169,7 +169,7 @@ impl NodeCore {
         let cluster = cluster.with_exports(clustered.fetcher.clone(), Arc::clone(&clustered.export_permits));
         let campaigns = wiring::campaigns(config, &clustered);
         let users: Arc<dyn Users> = clustered.router.clone();
-        registry.lead_to(&users);
+        registry.set_cluster_users(&users);
         let data_dir = config.node.written_dir().map(Path::to_owned);
         let credential_problems = watch::Sender::new(Vec::new());
         let monitor = HealthMonitor::new(

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use crate::interfaces::EffectSink;
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::ids::ShardId;
-use crate::owner::registry::Registry;
+use crate::session::owner::registry::Registry;
 
 /// The shards start before the actors that depend on them. Until the actors exist, effects are dropped, because no
 /// client can be connected yet, and shard ownership is buffered.

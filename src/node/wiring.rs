@@ -31,12 +31,12 @@ use crate::ledger::model::ids::{EdgeId, ShardId};
 use crate::ledger::model::limits::Settings;
 use crate::ledger::model::time::Millis;
 use crate::ledger::model::version::Version;
-use crate::owner;
-use crate::owner::registry::{ClusterUsers, OwnedShards, Shared};
 use crate::protocol::token::{KeyError, Rules, Verifier};
 use crate::services::campaigns::{self, Campaigns};
 use crate::services::merges::Merges;
 use crate::services::webhooks::{self, Addresses, Hooks, HttpPost, Post, Sealer, SystemLookup};
+use crate::session;
+use crate::session::owner::registry::{ClusterUsers, OwnedShards, Shared};
 use crate::shard::config::{ShardsConfig, Tuning};
 use crate::shard::{Home, Identity, Shards, hash};
 use crate::util::rng::rng;
@@ -175,9 +175,9 @@ pub(super) fn shards_config(config: &Config) -> ShardsConfig {
 /// Keeps the whole shutdown, including draining clients and stopping the server, under 5 s.
 const SHARDS_STOP_TIMEOUT_MS: u64 = 1_000;
 
-pub(super) fn actor_limits(config: &Config) -> owner::limits::Limits {
+pub(super) fn actor_limits(config: &Config) -> session::limits::Limits {
     let limits = &config.limits;
-    owner::limits::Limits {
+    session::limits::Limits {
         frame_max_bytes: limits.max_frame.as_usize(),
         connections_max: as_usize(limits.connections),
         connects_per_second: limits.connects_per_second,
@@ -199,9 +199,9 @@ pub(super) fn actor_limits(config: &Config) -> owner::limits::Limits {
     }
 }
 
-pub(super) fn shared(shards: Arc<Shards>, owners: Arc<dyn Owners>, limits: Arc<owner::limits::Limits>) -> Shared {
+pub(super) fn shared(shards: Arc<Shards>, owners: Arc<dyn Owners>, limits: Arc<session::limits::Limits>) -> Shared {
     let terms = OwnedShards::new(shards.shard_count());
-    Shared { propose: shards.clone(), read: shards, owners, limits, terms, everyone: ClusterUsers::default() }
+    Shared { propose: shards.clone(), read: shards, owners, limits, terms, cluster_users: ClusterUsers::default() }
 }
 
 pub(super) fn api(config: &Config, clustered: &Clustered) -> ApiParts {

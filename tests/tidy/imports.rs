@@ -23,13 +23,9 @@ const ALLOWED: &[(&str, &str)] = &[
     ("protocol", "ledger"),
     ("config", "ledger protocol telemetry"),
     ("shard", "ledger interfaces telemetry util/backoff util/clock util/rng util/blocking util/in_flight util/overload util/throttle"),
-    ("cluster", "shard protocol ledger interfaces telemetry util/clock util/rng util/backoff"),
-    ("owner", "ledger interfaces telemetry telemetry/traces util/clock util/rng util/in_flight util/backoff"),
-    (
-        "edge",
-        "owner services/merges services/tracking ledger protocol interfaces telemetry telemetry/traces util/clock util/rng \
-         util/overload util/throttle util/backoff",
-    ),
+    ("cluster", "shard session protocol ledger interfaces telemetry util/clock util/rng util/backoff"),
+    ("session", "ledger protocol interfaces telemetry telemetry/traces util/clock util/rng util/in_flight util/backoff util/throttle"),
+    ("edge", "session services/merges services/tracking ledger protocol interfaces telemetry util/clock util/rng util/overload"),
     ("services", ""),
     ("services/outcome_feed", "ledger interfaces protocol"),
     (
@@ -44,13 +40,13 @@ const ALLOWED: &[(&str, &str)] = &[
     ("backup", "shard ledger interfaces config telemetry util/clock util/rng util/backoff"),
     (
         "http",
-        "services/campaigns services/merges services/tracking services/outcome_feed services/webhooks edge owner protocol \
+        "services/campaigns services/merges services/tracking services/outcome_feed services/webhooks edge session protocol \
          services/audiences interfaces ledger config telemetry telemetry/traces util/blocking util/bundles util/clock util/export util/rng \
          services/notes util/overload",
     ),
     (
         "node",
-        "services/campaigns services/merges services/outcome_feed services/webhooks http backup edge owner cluster shard config \
+        "services/campaigns services/merges services/outcome_feed services/webhooks http backup edge session cluster shard config \
          protocol interfaces ledger telemetry telemetry/traces util/clock util/rng util/blocking util/backoff",
     ),
     ("client", ""),

@@ -138,7 +138,7 @@ impl Heartbeats {
     /// Sends the current report to every linked node.
     fn send(&self) {
         let directory = &self.directory;
-        // Read the timestamps before the quorum ages. Lease safety depends on this order; see `lease`.
+        // Read the timestamps before the quorum ages. Lease safety depends on this order; see `session::lease`.
         let now_ms = clock::monotonic_ms();
         let echoes = directory.echoes();
         let owned = self.local.owned();

@@ -1,9 +1,8 @@
 //! This node's view of the cluster: shard owners and their leases, reachable nodes, and node names.
 //!
-//! Start at [`Directory`]. [`heartbeat`] exchanges reports between nodes, [`lease`] turns them into leases, and `view`
-//! derives readiness. [`problems`] exchanges the problems that nodes report about themselves.
+//! Start at [`Directory`]. [`heartbeat`] exchanges reports between nodes, [`crate::session::lease`] turns them into
+//! leases, and `view` derives readiness. [`problems`] exchanges the problems that nodes report about themselves.
 
-pub(crate) mod lease;
 pub(super) mod names;
 pub(super) mod view;
 pub(crate) mod heartbeat;
@@ -23,7 +22,6 @@ use tokio::sync::watch;
 use self::catch_up::CatchUp;
 use self::heartbeat::{Echo, Heartbeat, NodeReport, Owned};
 use self::lag_watch::LagWatch;
-use self::lease::{Claim, OwnerTerms, ProvenAt};
 use self::names::EdgeNames;
 use self::problems::Reported;
 use self::transit::TransitEstimate;
@@ -33,6 +31,7 @@ use crate::interfaces::owners::{Owner, Owners};
 use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::{EdgeId, ShardId, UserId};
 use crate::ledger::model::time::Millis;
+use crate::session::lease::{Claim, OwnerTerms, ProvenAt};
 use crate::util::clock;
 
 /// The inputs of [`Directory::new`].

@@ -4,9 +4,9 @@ use futures_util::future::poll_fn;
 use futures_util::task::noop_waker;
 
 use super::*;
-use crate::edge::testing::fakes::connection;
 use crate::ledger::model::time::LedgerTime;
 use crate::protocol::server_message::ServerMessage;
+use crate::session::testing::fakes::connection;
 
 fn queue(limits: Limits) -> ClientQueue {
     ClientQueue::new(connection(1), Kind::WebSocket, None, Arc::new(limits))

@@ -7,7 +7,6 @@ use super::delivery_responses::raw_json;
 use super::responses::{WasReset, WasSignedOut};
 use crate::http::clients::edge::ClientEdge;
 use crate::http::request::body;
-use crate::interfaces::session::LinkRevocation;
 use crate::ledger::Command;
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::UserId;
@@ -17,6 +16,7 @@ use crate::ledger::outcomes::outcome::Outcome;
 use crate::protocol::api::fields::{BodyError, Fields};
 use crate::protocol::code::Code;
 use crate::services::merges::Merges;
+use crate::session::messages::LinkRevocation;
 use crate::util::clock;
 
 use super::delivery_responses::{Deliveries, DeliveryBody, EngagementBody, Event};

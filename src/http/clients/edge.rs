@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::{connect, messages, stream};
 use crate::edge::Edge;
-use crate::edge::admission;
+use crate::edge::authentication;
 use crate::edge::connections::AdmissionError;
 use crate::edge::rate::Buckets;
 use crate::http::middleware::origin;
@@ -16,11 +16,11 @@ use crate::http::middleware::origin::Allowed;
 use crate::http::problem::{self, Problem};
 use crate::http::request::body;
 use crate::interfaces::calls::{CallError, Users};
-use crate::interfaces::session::{LinkRevocation, ToOwner};
 use crate::ledger::model::ids::UserId;
 use crate::protocol::code::Code;
 use crate::protocol::rejection::Rejection;
 use crate::protocol::token::{Claims, TokenError};
+use crate::session::messages::{LinkRevocation, ToOwner};
 use crate::telemetry::names;
 use crate::util::clock;
 
@@ -51,7 +51,7 @@ impl ClientEdge {
             Some((_, token)) => self.verify(token.trim()).await,
             None => Err(TokenError::Malformed),
         };
-        claims.map(Some).map_err(|error| reject(admission::refusal(error)))
+        claims.map(Some).map_err(|error| reject(authentication::refusal(error)))
     }
 
     /// Verifies a token. If its signing key is unknown, this first waits for the key set to refresh.

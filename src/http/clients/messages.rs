@@ -9,14 +9,13 @@ use tokio::task::JoinHandle;
 
 use super::edge::{ClientEdge, reject};
 use super::ordered_calls::{OrderedCalls, PendingReply};
-use crate::edge::admission;
+use crate::edge::authentication;
 use crate::edge::rate::Verdict;
 use crate::edge::tracking::ClientEvent;
 use crate::http::middleware::origin;
 use crate::http::problem::Problem;
 use crate::http::request::input::Run;
 use crate::interfaces::calls::CallError;
-use crate::interfaces::session::{DeviceMessage, NewToken, ToOwner};
 use crate::ledger::model::command::{By, Key};
 use crate::ledger::model::ids::{DeviceId, EngagementId, UserId};
 use crate::ledger::model::reply::{Reply, RequestReply};
@@ -29,6 +28,7 @@ use crate::protocol::post::{self, Post};
 use crate::protocol::rejection::Rejection;
 use crate::protocol::server_message::{AckResponse, ServerMessage, respond_to_request};
 use crate::protocol::token::Access;
+use crate::session::messages::{DeviceMessage, NewToken, ToOwner};
 use crate::telemetry::names;
 use crate::util::clock;
 
@@ -48,13 +48,13 @@ async fn handle(request: &HttpRequest, payload: web::Payload, edge: &web::Data<C
     let bearer = edge.bearer(request).await?;
     let Post { token, device, messages } = post::parse(&edge.body(payload).await?)?;
     let claims = match (token, bearer) {
-        (Some(token), _) => edge.verify(&token.0).await.map_err(|error| reject(admission::refusal(error)))?,
+        (Some(token), _) => edge.verify(&token.0).await.map_err(|error| reject(authentication::refusal(error)))?,
         (None, Some(claims)) => claims,
         (None, None) => {
             return Err(reject(Rejection::new(Code::Unauthorized, "the token is missing; hint: send it in the `token` field of the body")));
         }
     };
-    let device = admission::device_for(&claims, device).map_err(reject)?;
+    let device = authentication::device_for(&claims, device).map_err(reject)?;
     // A token without `iat` gets 1, which is earlier than any sign-out time.
     let poster = Poster { edge: edge.clone(), user: claims.user, device, issued_at: claims.issued_at.max(1), access: claims.access };
     // A task of its own, because the page that sent a beacon does not wait for the response.
@@ -226,7 +226,7 @@ impl Poster {
     /// Checks that the token allows the message, and returns the user that it goes to.
     #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     async fn recipient_of(&self, message: &ClientMessage) -> Result<UserId, Rejection> {
-        admission::permit(self.access, message)?;
+        authentication::permit(self.access, message)?;
         let concerns_connection = match message {
             ClientMessage::Request { .. } | ClientMessage::Visible(_) | ClientMessage::Defer(_) | ClientMessage::Used => true,
             ClientMessage::Hello(_)
@@ -263,9 +263,9 @@ impl Poster {
     async fn renew(&self, token: &Token) -> PendingResponse {
         let claims = match self.edge.verify(&token.0).await {
             Ok(claims) => claims,
-            Err(error) => return PendingResponse::Rejected(admission::refusal(error)),
+            Err(error) => return PendingResponse::Rejected(authentication::refusal(error)),
         };
-        if let Err(rejection) = admission::check_renewal(&claims, &self.user, &self.device, self.access) {
+        if let Err(rejection) = authentication::check_renewal(&claims, &self.user, &self.device, self.access) {
             return PendingResponse::Rejected(rejection);
         }
         // A visitor has only one token, and it must not extend a connection that was opened with a user's token.

@@ -5,7 +5,7 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use std::sync::Arc;
 
 use super::edge::{ClientEdge, reject};
-use crate::edge::admission::HelloOrigin;
+use crate::edge::authentication::HelloOrigin;
 use crate::edge::client_queue::Kind;
 use crate::edge::socket_handle::SocketHandle;
 use crate::edge::stream::Events;

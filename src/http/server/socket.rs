@@ -11,7 +11,7 @@ use std::time::Duration;
 use tracing::debug;
 
 use crate::edge::socket_handle::{SocketHandle, SocketHandles};
-use crate::owner::limits::Limits;
+use crate::session::limits::Limits;
 
 /// Limit on connections that get a duplicate socket handle. Each costs a file descriptor, and a node with 10,000
 /// connections must fit in the 20,000 descriptors that some systems allow.

@@ -9,7 +9,7 @@ use futures_util::{StreamExt as _, stream};
 
 use super::*;
 use crate::http::server::tls;
-use crate::owner::limits::Limits;
+use crate::session::limits::Limits;
 
 impl Settings {
     /// Returns settings for a small server with 5 s timeouts.

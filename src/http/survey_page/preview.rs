@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use utoipa::ToSchema;
 
-use crate::edge::admission;
+use crate::edge::authentication;
 use crate::http::clients::edge::{ClientEdge, reject};
 use crate::http::problem::Problem;
 use crate::http::request::input::Query;
@@ -103,7 +103,7 @@ pub(crate) async fn post(
     // The parser's message could quote the token.
     let PreviewRequest { token } = serde_json::from_slice(&clients.body(payload).await?)
         .map_err(|_| Problem::new(Code::BadRequest, "the body must be a JSON object with the link's `token`"))?;
-    let claims = clients.verify(&token.0).await.map_err(|error| reject(admission::refusal(error)))?;
+    let claims = clients.verify(&token.0).await.map_err(|error| reject(authentication::refusal(error)))?;
     preview_link(&api, &campaigns, claims).await
 }
 

@@ -2,7 +2,6 @@
 
 use crate::harness::*;
 use bytes::Bytes;
-use engage::interfaces::session::{AttachRefused, Attempt, DeviceMessage, Item, NewToken, ToEdge, ToOwner};
 use engage::ledger::model::command::{Ack, Attach, By, Departure, Greeting, Key, Visibility};
 use engage::ledger::model::effect::{Action, CloseReason, Effect, WithdrawReason};
 use engage::ledger::model::engagement::{Engagement, Payload, Scope};
@@ -14,6 +13,7 @@ use engage::ledger::model::window::Window;
 use engage::ledger::outcomes::outcome::{CursorExpired, NoticeOutcome, Outcome, OutcomeKind, Reason};
 use engage::ledger::targeting::tags::Tags;
 use engage::ledger::{Applied, Command, Reply};
+use engage::session::messages::{AttachRefused, Attempt, DeviceMessage, Item, NewToken, ToEdge, ToOwner};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::fmt::Debug;

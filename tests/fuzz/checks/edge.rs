@@ -4,7 +4,7 @@ use bytes::BytesMut;
 
 use super::assembler::{Assembler, Incoming};
 use super::wire;
-use crate::owner::session_message::SessionMessage;
+use crate::session::wire::SessionMessage;
 
 /// The size limit for client messages in these checks.
 const MESSAGE_MAX_BYTES: usize = 4 * 1024;
@@ -69,14 +69,14 @@ pub fn session_letter(data: &[u8]) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::edge::testing::fakes::{ack, attach, connection, offer, session, user};
     use crate::edge::wire::tests::masked;
     use crate::fuzz_corpus::walk;
-    use crate::interfaces::session::{AttachRefused, Attempt, DeviceMessage, Item, ToEdge, ToOwner};
     use crate::ledger::model::command::{Departure, Key, Visibility};
     use crate::ledger::model::engagement::{Payload, Scope};
     use crate::ledger::model::ids::{DeviceId, EngagementId, ShardId};
     use crate::ledger::model::time::LedgerTime;
+    use crate::session::messages::{AttachRefused, Attempt, DeviceMessage, Item, ToEdge, ToOwner};
+    use crate::session::testing::fakes::{ack, attach, connection, offer, session, user};
 
     #[test]
     fn websocket_frame_corpus_passes() {

@@ -23,7 +23,7 @@ use engage::http::problem::Problem;
 use engage::http::server::socket::on_connect;
 use engage::http::server::{Server, Settings, Site, bind};
 use engage::ledger::model::ids::EdgeId;
-use engage::owner::limits::Limits;
+use engage::session::limits::Limits;
 
 use crate::Failures;
 

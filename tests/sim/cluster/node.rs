@@ -25,7 +25,7 @@ use engage::interfaces::peers::PeerResponder;
 use engage::ledger::model::ids::EdgeId;
 use engage::node::NodeError;
 use engage::node::core::{CoreInputs, JoinTransport, Joining, NodeCore};
-use engage::owner::registry::ActorThread;
+use engage::session::owner::registry::ActorThread;
 use engage::shard::{Home, RamDisk};
 use engage::util::rng::rng;
 use futures_util::future::LocalBoxFuture;

@@ -16,8 +16,6 @@ use tokio_tungstenite::{MaybeTlsStream, WebSocketStream, connect_async};
 
 use super::*;
 use crate::edge::connections::Connections;
-use crate::edge::testing::fakes::{FakeLedger, effect, offer, success, success_with, until, user};
-use crate::edge::testing::harness::{FakeOwners, TestNode};
 use crate::edge::token_keys::TokenKeys;
 use crate::http::server;
 use crate::http::server::socket::on_connect;
@@ -27,11 +25,13 @@ use crate::ledger::model::command::Departure;
 use crate::ledger::model::effect::Action;
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{DeviceId, EdgeId};
-use crate::owner::limits::Limits;
-use crate::owner::registry::Registry;
 use crate::protocol::token::{Verifier, mint_hs256};
 use crate::services::merges::Merges;
 use crate::services::tracking::Events;
+use crate::session::limits::Limits;
+use crate::session::owner::registry::Registry;
+use crate::session::testing::fakes::{FakeLedger, effect, offer, success, success_with, until, user};
+use crate::session::testing::harness::{FakeOwners, TestNode};
 
 const SECRET: &[u8] = b"0123456789abcdef0123456789abcdef";
 
@@ -470,7 +470,7 @@ async fn non_reading_client_is_disconnected() {
             if let Action::Offer(offer) = &mut action {
                 offer.offer = offers_count;
             }
-            Some(Ok(success_with(command, vec![effect(crate::edge::testing::fakes::connection(1), action)])))
+            Some(Ok(success_with(command, vec![effect(crate::session::testing::fakes::connection(1), action)])))
         }
         _ => Some(Ok(success(command))),
     });

@@ -4,10 +4,10 @@
 use std::collections::BTreeSet;
 
 use engage::interfaces::peers::{Lane, Service};
-use engage::interfaces::session::ToOwner;
 use engage::ledger::model::command::Greeting;
 use engage::ledger::model::ids::ConnectionId;
-use engage::owner::session_message::SessionMessage;
+use engage::session::messages::ToOwner;
+use engage::session::wire::SessionMessage;
 
 use super::{Net, Process};
 use crate::coverage;
