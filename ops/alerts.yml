@@ -53,6 +53,14 @@ groups:
           summary: "The disk of a node has not finished a sync for node.disk_stall"
           description: "Run engage status to find the node. Fix its volume or replace it, and do not stop another node meanwhile."
 
+      - alert: EngageLaneLagging
+        expr: max by (job) (engage_health_problem{code="lane_lagging"}) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The tasks of a node wait too long for a thread"
+          description: "Run engage status to find the node and the lane. Check its CPU limit and the other programs on its machine, or add a node."
+
       # Damage is usually repaired before the verdict is scraped, but the disk may be failing. Damage that is found at
       # startup precedes the first scrape, so a new series has no increase.
       - alert: EngageStorageDamage

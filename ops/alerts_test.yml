@@ -405,6 +405,8 @@ tests:
       - {series: 'engage_health_problem{job="short",instance="a:7400",code="too_few_replicas"}', values: "1x20"}
       - {series: 'engage_health_problem{job="growing",instance="a:7400",code="node_joining"}', values: "1x20"}
       - {series: 'engage_health_problem{job="stalled",instance="a:7400",code="disk_stalled"}', values: "_x19 1x1"}
+      - {series: 'engage_health_problem{job="busy",instance="a:7400",code="lane_lagging"}', values: "_x17 1x3"}
+      - {series: 'engage_health_problem{job="burst",instance="a:7400",code="lane_lagging"}', values: "_x19 1x1"}
       - {series: 'engage_health_problem{job="expired",instance="a:7400",code="certificate_expired"}', values: "_x17 1x3"}
       - {series: 'engage_health_problem{job="rotating",instance="a:7400",code="handshake_failing"}', values: "_x19 1x1"}
       - {series: 'engage_health_problem{job="typo",instance="a:7400",code="reload_failed"}', values: "1x20"}
@@ -415,6 +417,7 @@ tests:
           - {value: 1, labels: '{alertname="EngageClusterUnavailable", job="down"}'}
           - {value: 1, labels: '{alertname="EngageClusterDegraded", job="short", code="too_few_replicas"}'}
           - {value: 1, labels: '{alertname="EngageDiskStalled", job="stalled"}'}
+          - {value: 1, labels: '{alertname="EngageLaneLagging", job="busy"}'}
           - {value: 1, labels: '{alertname="EngageHandshakesFail", job="expired", code="certificate_expired"}'}
           - {value: 1, labels: '{alertname="EngageClusterDegraded", job="typo", code="reload_failed"}'}
 

@@ -30,7 +30,7 @@ use peers::NodeId;
 pub use read::Read;
 pub(crate) use read::ReadError;
 
-/// Callback that receives the result of a proposed command, exactly once. It runs on a Raft runtime thread, so it must
+/// Callback that receives the result of a proposed command, exactly once. It runs on the apply lane, so it must
 /// only forward the result, for example to an actor or a oneshot channel.
 pub type Done = Box<dyn FnOnce(Result<Applied, ProposeError>) + Send>;
 

@@ -25,6 +25,9 @@ pub mod ledger;
 pub mod util;
 #[cfg(feature = "server")]
 #[doc(hidden)]
+pub mod runtime;
+#[cfg(feature = "server")]
+#[doc(hidden)]
 pub mod interfaces;
 #[cfg(feature = "server")]
 #[doc(hidden)]

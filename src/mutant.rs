@@ -149,6 +149,8 @@ mutants! {
     FormerTurnCounts,
     /// Groups whose leader process has exited wait for the election timeout.
     LeaderExitIgnored,
+    /// A follower counts its own stall as its leader's silence.
+    OwnStallCounts,
     /// A node is removed although a shard needs it for a quorum.
     RemovalRisksMajority,
     /// A repeated event with the same ID counts again towards a trigger.

@@ -22,6 +22,8 @@
 //! | Known disks, heartbeats and clocks of peers | One per member | Removing the node |
 //! | Runs (process starts) that wrote to this disk | 1,000 | Newer runs |
 //! | The node name of each known run | 1,024 | Newer runs |
+//! | Session messages and calls from other nodes | 64 MiB per thread of the apply lane. Their links then stop reading. | Handling them |
+//! | Connections that wait to attach | One per connection | The attach, or the end of the connection |
 //! | Summary cache | 32 MiB | Newer summaries |
 //! | User actors, rate limit buckets | One per active user | Inactivity |
 //! | Metric series of nodes, webhooks and readers | One set per name ever used | A restart. Until then, a removed node's series are hidden, and those of deleted webhooks and readers are 0. |
@@ -41,6 +43,7 @@ mod node_metrics;
 pub(crate) mod file_limit;
 mod bootstrap;
 mod health;
+mod lane_health;
 mod ledger_health;
 mod raft_gate;
 pub mod core;
@@ -56,7 +59,7 @@ mod member_addresses;
 mod seeds;
 mod service_manager;
 mod start;
-mod shard_runtime;
+mod session_inbox;
 mod effect_relay;
 mod file_ownership;
 mod supervisor;
@@ -79,6 +82,7 @@ use crate::http::server::{Server, ServerError};
 pub(crate) use crate::interfaces::joining::Progress;
 use crate::interfaces::network::IdentityRejection;
 use crate::protocol::token::KeyError;
+use crate::runtime::Threads;
 use crate::shard::data_dir::set_aside::SetAsideError;
 pub(crate) use crate::shard::log::slow_disk::slow_down as slow_down_disk;
 use crate::shard::{ShardError, Shards};
@@ -89,7 +93,6 @@ use crate::util::clock;
 use self::core::NodeCore;
 use drill::Mode;
 use joining::CatchingUp;
-use shard_runtime::ShardRuntime;
 use start::JoinTarget;
 pub(crate) use supervisor::Signals;
 
@@ -114,7 +117,7 @@ pub enum NodeError {
     Metrics(#[from] MetricsError),
     #[error(transparent)]
     Traces(#[from] traces::StartError),
-    #[error("cannot start the shard threads: {0}")]
+    #[error("cannot start the node's threads: {0}")]
     Threads(std::io::Error),
     #[error("cannot bind cluster.listen = {address}: {error}; hint: choose another port, or stop the process that uses it")]
     ClusterListen { address: SocketAddr, error: std::io::Error },
@@ -249,7 +252,7 @@ pub struct Node {
     secrets: secrets::Origin,
     /// The node started without data and without peers to join.
     has_made_cluster: bool,
-    threads: ShardRuntime,
+    threads: Threads,
     core: NodeCore,
     removed: channel::Receiver<bool>,
     server: Server,
@@ -469,7 +472,7 @@ impl Node {
         info!(took_ms = took_ms(), "http server stopped");
         core.end().await;
         traces::end().await;
-        threads.stop();
+        drop(threads);
         info!(took_ms = took_ms(), "node stopped");
     }
 }

@@ -134,6 +134,9 @@ pub mod names {
     /// Number of client connections that limits.connections and the open file limit allow.
     pub const CONNECTIONS_MAX: &str = "engage_connections_max";
     pub const OVERLOAD_LEVEL: &str = "engage_overload_level";
+    /// {lane}
+    pub const LANE_LAG_SECONDS: &str = "engage_lane_lag_seconds";
+    pub const ATTACHES_WAITING: &str = "engage_attaches_waiting";
     /// 1 if this node owns the shard, otherwise 0. {shard}
     pub const SHARD_OWNER: &str = "engage_shard_owner";
     /// Current Raft term of the shard. {shard}

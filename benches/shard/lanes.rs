@@ -11,8 +11,9 @@ use engage::cluster::links::{LinkConfig, LinkSecret, LinkTuning, Links};
 use engage::interfaces::network::Network as _;
 use engage::interfaces::peers::{Lane, NodeId, PeerResponder, Peers as _, Serve, Service};
 use engage::ledger::model::ids::EdgeId;
+use engage::runtime::Runtime;
 use engage::util::clock;
-use tokio::runtime::{Builder, Handle};
+use tokio::runtime::Builder;
 
 const CHUNK_BYTES: usize = 1024 * 1024;
 const HEARTBEATS: usize = 1_000;
@@ -72,7 +73,7 @@ fn start(node: u64) -> (Arc<Links>, String) {
         tls: None,
         tuning: LinkTuning::default(),
     };
-    let links = Links::new(config, Handle::current());
+    let links = Links::new(config, Runtime::current());
     links.serve(Service::Raft, Arc::new(Echo));
     links.listen(listener);
     (links, address)

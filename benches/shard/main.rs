@@ -69,9 +69,8 @@ impl Load {
         config.shard_count = shard_count;
         let home = Home::open(data_dir).expect("the data directory opens");
         home.found(shard_count).expect("the cluster is created");
-        let shards = Shards::start(config, home, ShardPorts::alone(Arc::new(DiscardEffects)), runtime.handle().clone())
-            .await
-            .expect("the shards start");
+        let lanes = runtime.spawn(async { engage::runtime::Runtime::current() }).await.expect("the runtime is running");
+        let shards = Shards::start(config, home, ShardPorts::alone(Arc::new(DiscardEffects)), lanes).await.expect("the shards start");
         shards.wait_until_led(Duration::from_secs(30)).await.expect("a single node becomes leader");
         let (device, survey) = (DeviceId::parse("d1").expect("a valid id"), survey());
         let mut acks = Vec::new();

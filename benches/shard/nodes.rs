@@ -9,10 +9,10 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use engage::interfaces::peers::{Lane, NodeId, PeerError, PeerResponder, Peers, Serve, Service};
 use engage::ledger::model::limits::Settings;
+use engage::runtime::Runtime;
 use engage::shard::alone::Nothing;
 use engage::shard::shards::ShardPorts;
 use engage::shard::{Home, Shards, ShardsConfig};
-use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
 /// The Raft service of each node.
@@ -65,7 +65,7 @@ pub async fn start(
     }
     let seams =
         ShardPorts { peers: Arc::new(Endpoint(links.clone(), id)), effects: Arc::new(super::DiscardEffects), meta: Arc::new(Nothing) };
-    let shards = Shards::start(config, home, seams, Handle::current()).await.expect("the shards start");
+    let shards = Shards::start(config, home, seams, Runtime::current()).await.expect("the shards start");
     links.0.lock().expect("the lock is not poisoned").insert(id, shards.raft_service());
     shards
 }

@@ -10,11 +10,11 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::try_join_all;
 use serde::{Deserialize, Serialize};
-use tokio::runtime::Handle;
 use tracing::warn;
 
 use crate::interfaces::backup::{Backup, BackupError, CutId, EXPORTS_MAX, FrozenShard, PausedShard};
 use crate::ledger::model::ids::ShardId;
+use crate::runtime::Runtime;
 use crate::util::clock;
 
 /// The longest time for which a cut delays commits. It normally takes one commit and two round trips.
@@ -55,12 +55,12 @@ struct State {
 /// This node's parts of the cuts in progress.
 pub(super) struct LocalCuts {
     shards: Arc<dyn Backup>,
-    runtime: Handle,
+    runtime: Runtime,
     state: Mutex<State>,
 }
 
 impl LocalCuts {
-    pub fn new(shards: Arc<dyn Backup>, runtime: Handle) -> Arc<LocalCuts> {
+    pub fn new(shards: Arc<dyn Backup>, runtime: Runtime) -> Arc<LocalCuts> {
         Arc::new(LocalCuts { shards, runtime, state: Mutex::default() })
     }
 
@@ -108,7 +108,7 @@ impl LocalCuts {
         if state.parts.len() > EXPORTS_MAX {
             state.parts.pop_front();
         }
-        self.runtime.spawn(async move {
+        self.runtime.background.spawn(async move {
             while let Some(delay) = cuts.upgrade().and_then(|cuts| cuts.expire(id)) {
                 tokio::time::sleep(delay.min(PAUSE_MAX)).await;
             }
@@ -188,7 +188,7 @@ mod tests {
     fn node() -> (Arc<LocalCuts>, impl Fn() -> usize) {
         let shards = Marked::default();
         let marker = Arc::downgrade(&shards.0);
-        (LocalCuts::new(Arc::new(shards), Handle::current()), move || marker.strong_count() - 1)
+        (LocalCuts::new(Arc::new(shards), Runtime::current()), move || marker.strong_count() - 1)
     }
 
     #[tokio::test(start_paused = true)]

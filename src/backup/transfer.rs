@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tracing::{debug, warn};
 
@@ -17,6 +16,7 @@ use super::cut::{LocalCuts, Step};
 use crate::interfaces::backup::{Backup, BackupError as ExportError, CutId};
 use crate::interfaces::peers::{NodeId, PeerResponder, Serve};
 use crate::ledger::model::ids::ShardId;
+use crate::runtime::Runtime;
 
 const CHUNK_BYTES_MAX: usize = 512 * 1024;
 /// The owner ends an export that is not read for this long. An upload with retries takes less.
@@ -113,7 +113,7 @@ pub struct Exports {
     pub(super) cuts: Arc<LocalCuts>,
     shards: Arc<dyn Backup>,
     permits: Arc<Semaphore>,
-    runtime: Handle,
+    runtime: Runtime,
     /// Passes each node's requests to the task of its export. Dropping a sender ends that task.
     readers: Mutex<BTreeMap<NodeId, mpsc::Sender<PeerResponder>>>,
 }
@@ -121,7 +121,7 @@ pub struct Exports {
 impl Exports {
     /// Each running export holds one of `permits`.
     #[must_use]
-    pub fn new(shards: Arc<dyn Backup>, permits: Arc<Semaphore>, runtime: Handle) -> Exports {
+    pub fn new(shards: Arc<dyn Backup>, permits: Arc<Semaphore>, runtime: Runtime) -> Exports {
         Exports { cuts: LocalCuts::new(Arc::clone(&shards), runtime.clone()), shards, permits, runtime, readers: Mutex::default() }
     }
 
@@ -140,7 +140,7 @@ impl Exports {
 
     fn run_step(&self, cut: CutId, step: Step, responder: PeerResponder) {
         let cuts = Arc::clone(&self.cuts);
-        self.runtime.spawn(async move {
+        self.runtime.background.spawn(async move {
             let result = cuts.run(cut, step).await;
             responder.send(encode(&result.map_or_else(|error| Response::Rejected(error.into()), |()| Response::End)));
         });
@@ -152,7 +152,7 @@ impl Exports {
         readers.retain(|_, sender| !sender.is_closed());
         readers.insert(reader, sender);
         let opening = self.export(shard, cut);
-        self.runtime.spawn(async move {
+        self.runtime.background.spawn(async move {
             match opening.await {
                 Ok(export) => {
                     responder.send(encode(&Response::Opened));
@@ -218,7 +218,7 @@ mod tests {
     }
 
     fn exports_with_one_permit() -> Exports {
-        Exports::new(Arc::new(LongShards), Arc::new(Semaphore::new(1)), Handle::current())
+        Exports::new(Arc::new(LongShards), Arc::new(Semaphore::new(1)), Runtime::current())
     }
 
     async fn ask(exports: &Exports, node: u64, request: Request) -> Response {

@@ -7,7 +7,6 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::future::join_all;
-use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 use tracing::debug;
 
@@ -15,6 +14,7 @@ use super::directory::Directory;
 use super::format;
 use crate::interfaces::metrics::{ClusterMetricsSource, LocalMetrics, MemberMetrics, NodeMetrics};
 use crate::interfaces::peers::{Lane, NodeId, PeerResponder, Peers, Serve, Service};
+use crate::runtime::Runtime;
 use crate::util::clock;
 
 /// Short, because callers poll every second.
@@ -68,14 +68,14 @@ impl ClusterMetricsSource for MetricsCollector {
 /// Serves this node's metrics to other nodes.
 pub(crate) struct MetricsService {
     own: Arc<dyn LocalMetrics>,
-    runtime: Handle,
+    runtime: Runtime,
     permits: Arc<Semaphore>,
 }
 
 impl MetricsService {
-    /// Collects metrics on `runtime`.
+    /// Collects metrics on the background lane.
     #[must_use]
-    pub fn new(own: Arc<dyn LocalMetrics>, runtime: Handle) -> MetricsService {
+    pub fn new(own: Arc<dyn LocalMetrics>, runtime: Runtime) -> MetricsService {
         MetricsService { own, runtime, permits: Arc::new(Semaphore::new(REQUESTS_MAX)) }
     }
 }
@@ -91,7 +91,7 @@ impl Serve for MetricsService {
             return;
         };
         let own = Arc::clone(&self.own);
-        self.runtime.spawn(async move {
+        self.runtime.background.spawn(async move {
             responder.send(format::encode(&own.measure().await));
             drop(permit);
         });

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, oneshot};
 use tracing::{debug, warn};
 
@@ -13,6 +12,7 @@ use super::directory::Directory;
 use super::format;
 use crate::interfaces::peers::{Lane, NodeId, PeerError, PeerResponder, Peers, Serve, Service};
 use crate::interfaces::shed::{SHED_COUNT_MAX, Shed, ShedError, ShedLocal};
+use crate::runtime::Runtime;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum concurrent requests that this node executes. Each request scans all connections.
@@ -23,14 +23,14 @@ pub(crate) struct ShedRouter {
     directory: Arc<Directory>,
     peers: Arc<dyn Peers>,
     local: Arc<dyn ShedLocal>,
-    runtime: Handle,
+    runtime: Runtime,
     permits: Arc<Semaphore>,
 }
 
 impl ShedRouter {
-    /// Executes requests for this node on `runtime`.
+    /// Executes requests for this node on the background lane.
     #[must_use]
-    pub fn new(directory: Arc<Directory>, peers: Arc<dyn Peers>, local: Arc<dyn ShedLocal>, runtime: Handle) -> Arc<ShedRouter> {
+    pub fn new(directory: Arc<Directory>, peers: Arc<dyn Peers>, local: Arc<dyn ShedLocal>, runtime: Runtime) -> Arc<ShedRouter> {
         Arc::new(ShedRouter { directory, peers, local, runtime, permits: Arc::new(Semaphore::new(REQUESTS_MAX)) })
     }
 
@@ -38,7 +38,7 @@ impl ShedRouter {
     fn execute(&self, count: u64, respond: impl FnOnce(Result<u64, ShedError>) + Send + 'static) {
         let Ok(permit) = Arc::clone(&self.permits).try_acquire_owned() else { return respond(Err(ShedError::Busy)) };
         let local = Arc::clone(&self.local);
-        self.runtime.spawn(async move {
+        self.runtime.background.spawn(async move {
             let closed = local.shed(count.min(SHED_COUNT_MAX));
             drop(permit);
             respond(Ok(closed));
@@ -114,7 +114,7 @@ mod tests {
     async fn request_reaches_the_named_node_or_reports_why_not() {
         let (meta, net) = (meta_of(4), Arc::new(Net::default()));
         let router =
-            |node, count| ShedRouter::new(directory(node, &meta), net.peers_of(node), Arc::new(Connected(count)), Handle::current());
+            |node, count| ShedRouter::new(directory(node, &meta), net.peers_of(node), Arc::new(Connected(count)), Runtime::current());
         let (n1, n2) = (router(1, 7), router(2, u64::MAX));
         net.serve(2, Service::Shed, n2.clone());
         net.serve(3, Service::Shed, Arc::new(OlderNode));

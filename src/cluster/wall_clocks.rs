@@ -11,12 +11,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::future::join_all;
 use metrics::gauge;
-use tokio::runtime::Handle;
 use tracing::{debug, info, warn};
 
 use super::directory::Directory;
 use super::format;
 use crate::interfaces::peers::{Lane, NodeId, PeerResponder, Peers, Serve, Service};
+use crate::runtime::Runtime;
 use crate::telemetry::names;
 use crate::util::clock::{self, Band, Reading};
 
@@ -32,7 +32,7 @@ const OFF_MS: u64 = 1_000;
 pub struct WallClocks {
     directory: Arc<Directory>,
     peers: Arc<dyn Peers>,
-    runtime: Handle,
+    runtime: Runtime,
     /// The latest reading of each node, kept for as long as it is a member, even while it is unreachable.
     readings: Mutex<BTreeMap<NodeId, Reading>>,
     is_off: AtomicBool,
@@ -40,7 +40,7 @@ pub struct WallClocks {
 
 impl WallClocks {
     #[must_use]
-    pub fn new(directory: Arc<Directory>, peers: Arc<dyn Peers>, runtime: Handle) -> Arc<WallClocks> {
+    pub fn new(directory: Arc<Directory>, peers: Arc<dyn Peers>, runtime: Runtime) -> Arc<WallClocks> {
         Arc::new(WallClocks { directory, peers, runtime, readings: Mutex::default(), is_off: AtomicBool::new(false) })
     }
 
@@ -49,7 +49,7 @@ impl WallClocks {
     pub(crate) fn met(self: &Arc<Self>, node: NodeId) {
         let first = (!self.readings().contains_key(&node)).then(clock::begin_query);
         let clocks = Arc::clone(self);
-        self.runtime.spawn(async move {
+        self.runtime.consensus.spawn(async move {
             clocks.query(node).await;
             drop(first);
         });

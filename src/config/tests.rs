@@ -279,7 +279,7 @@ fn conflicting_values_are_rejected() {
         &["twice cluster.heartbeat = 600ms must be shorter", "election_timeout_min"],
     );
     assert_error_contains(
-        "[cluster]\nelection_timeout_min = \"500ms\"",
+        "[cluster]\nelection_timeout_min = \"750ms\"",
         &NONE,
         &["cluster.election_timeout_min", "cluster.election_timeout_max"],
     );

@@ -18,13 +18,13 @@ use crate::ledger::model::ids::{ConnectionId, EdgeId};
 use crate::protocol::code::Code;
 use crate::protocol::rejection::Rejection;
 use crate::protocol::server_message::Bye;
+use crate::runtime::admission::overload::Overload;
 use crate::session::edge::hello::VerifiedHello;
 use crate::session::edge::outbox::{Ending, Outbox};
 use crate::session::edge::visitor_limits::VisitorLimit;
 use crate::session::limits::Limits;
 use crate::telemetry::names;
 use crate::util::clock;
-use crate::util::overload::Overload;
 use crate::util::rng::rng;
 
 /// The interval between sweeps, and therefore the precision of all timeouts. It grows with the number of connections,
@@ -269,8 +269,7 @@ impl Connections {
         }
     }
 
-    /// Sweeps until the table is dropped. Spawn once per node, on a runtime with timers that does not serve
-    /// connections.
+    /// Sweeps until the table is dropped. Spawn once per node.
     pub async fn sweep(connections: Weak<Connections>) {
         while let Some(connections) = connections.upgrade() {
             connections.sweep_once();

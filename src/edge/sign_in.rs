@@ -18,6 +18,7 @@ use crate::protocol::client_message::Token;
 use crate::protocol::hello::Hello;
 use crate::protocol::rejection::Rejection;
 use crate::protocol::token::{Access, Claims};
+use crate::runtime;
 use crate::services::merges::{MergeError, Merges, TokenHolder};
 use crate::session::edge::hello::VerifiedHello;
 use crate::session::edge::outbox::{Ending, Outbox as _};
@@ -53,7 +54,7 @@ impl Edge {
         if let Some(merge) = merge {
             // The hello times out after the whole request timeout.
             let timeout = Duration::from_millis(self.limits.request_timeout_ms / 2);
-            tokio::spawn(merge.run(Arc::clone(&self.merges), Arc::clone(&session.handle), timeout));
+            runtime::spawn_here(merge.run(Arc::clone(&self.merges), Arc::clone(&session.handle), timeout));
         }
         Ok(session)
     }

@@ -12,6 +12,7 @@ use crate::protocol::batch::Batch;
 use crate::protocol::code::Code;
 use crate::protocol::rejection::Rejection;
 use crate::protocol::server_message::ServerMessage;
+use crate::runtime;
 use crate::services::tracking::{EventError, Events};
 use crate::session::edge::outbox::{Ending, Outbox as _, OutboxError};
 
@@ -74,7 +75,7 @@ impl Tracking {
             return Err(refusal.with_reference(event.reference));
         };
         let (events, queue) = (Arc::clone(events), Arc::clone(queue));
-        tokio::spawn(async move {
+        runtime::spawn_here(async move {
             let response = event.submit(&events).await;
             drop(slot);
             if queue.answer(response) == Err(OutboxError::Full) {

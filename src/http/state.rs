@@ -27,7 +27,7 @@ use super::problem::Problem;
 use super::sso::Sso;
 use super::sso::key_sessions::KeySessions;
 use super::sso::login_link::LoginLink;
-use crate::util::overload::Overload;
+use crate::runtime::admission::overload::Overload;
 
 /// Longest chain of merged IDs to follow.
 const IDS_MAX: usize = 16;

@@ -22,6 +22,7 @@ pub mod codes {
     pub(crate) const DISK_STALLED: &str = "disk_stalled";
     pub(crate) const DISK_DAMAGED: &str = "disk_damaged";
     pub(crate) const LINK_BROKEN: &str = "link_broken";
+    pub(crate) const LANE_LAGGING: &str = "lane_lagging";
     pub(crate) const BACKUP_FAILING: &str = "backup_failing";
     pub(crate) const BACKUP_OVERDUE: &str = "backup_overdue";
     pub(crate) const LEDGER_FULL: &str = "ledger_full";

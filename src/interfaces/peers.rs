@@ -129,12 +129,17 @@ pub trait Peers: Send + Sync {
     async fn ask(&self, to: NodeId, lane: Lane, service: Service, body: Bytes, timeout: Duration) -> Result<Bytes, PeerError>;
 }
 
-/// Handles the incoming messages of one service. Methods run in order on the link's task and must not block.
+/// Handles the incoming messages of one service. Methods run in order on the link's task, which belongs to the
+/// consensus lane. They must pass all but trivial work to another lane.
 pub trait Serve: Send + Sync {
     /// Handles a one-way message.
     fn told(&self, from: NodeId, body: Bytes);
     /// Handles a request. If `responder` is dropped, the requester times out.
     fn asked(&self, from: NodeId, body: Bytes, responder: PeerResponder);
+    /// Whether the link must stop reading, because too many of its messages wait for this service.
+    fn is_full(&self, _from: NodeId) -> bool {
+        false
+    }
 }
 
 /// Sends the response to a request.

@@ -8,6 +8,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::sync::watch;
 
+use super::session_inbox::SessionInbox;
 use crate::cluster::balancer::ops::{Group, GroupMembers, OpError, ShardOps, Step};
 use crate::cluster::directory::Directory;
 use crate::cluster::directory::heartbeat::{LocalReport, Owned};
@@ -169,10 +170,11 @@ impl LocalReport for LocalReporter {
     }
 }
 
-/// Notifies the components that depend on link state.
+/// Notifies the components that depend on link state. Runs on the consensus lane.
 pub(super) struct LinkNotifier {
     pub(super) directory: Arc<Directory>,
     pub(super) registry: Arc<Registry>,
+    pub(super) inbox: SessionInbox,
     pub(super) clocks: Arc<WallClocks>,
     /// Weak to avoid a cycle: the shards hold the links, which hold this notifier.
     pub(super) shards: Weak<Shards>,
@@ -187,7 +189,8 @@ impl LinkWatch for LinkNotifier {
     fn down(&self, node: NodeId, link: u64) {
         self.directory.link_down(node, link);
         // Session messages from that edge may have been lost. Its sessions attach again when the link returns.
-        self.registry.edge_lost(node);
+        let registry = Arc::clone(&self.registry);
+        self.inbox.queue_of(node).push(0, move || registry.edge_lost(node));
     }
 
     fn ended(&self, node: NodeId) {

@@ -21,6 +21,7 @@ use crate::cluster::links::{JoinerConfig, NodeInfo, ProbeResult, ProbedAddress, 
 use crate::cluster::membership::wire::{decode_bootstrap_settings, encode_bootstrap_settings, encode_retry_later};
 use crate::cluster::meta::{Difference, Settings};
 use crate::interfaces::joining::{Progress, Watcher};
+use crate::runtime;
 use crate::util::clock;
 use crate::util::rng::rng;
 
@@ -128,7 +129,7 @@ impl Bootstrap {
             not_now: encode_retry_later(),
             is_looked_for: AtomicBool::new(false),
         });
-        let responder = tokio::spawn(Arc::clone(&me).answer(listener));
+        let responder = runtime::spawn_here(Arc::clone(&me).answer(listener));
         let formed = self.until_formed(&me).await;
         responder.abort();
         // Wait for the task to end, so that the links can take over the port.

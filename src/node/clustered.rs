@@ -4,7 +4,6 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinHandle;
 use tracing::{error, info};
@@ -14,6 +13,7 @@ use super::disk_states::DiskStateFiles;
 use super::member_addresses::LinkRoster;
 use super::node_metrics::LocalMetricsReader;
 use super::raft_gate::{GatedPeers, GatedService};
+use super::session_inbox::SessionInbox;
 use super::{NodeError, wiring};
 use crate::backup::{BackupProblem, Exports, Fetcher, Schedule};
 use crate::cluster::balancer::Balancer;
@@ -42,6 +42,7 @@ use crate::interfaces::network::Network;
 use crate::interfaces::owners::Owners as _;
 use crate::interfaces::peers::{NodeId, Service};
 use crate::interfaces::shed::Shed;
+use crate::runtime::Runtime;
 use crate::session::edge::sessions::Sessions;
 use crate::session::owner::registry::Registry;
 use crate::session::service::SessionService;
@@ -63,7 +64,7 @@ pub(super) struct ClusterParts {
     pub(super) connections: Arc<Connections>,
     /// The users that this node owns.
     pub(super) users: Arc<dyn Users>,
-    pub(super) runtime: Handle,
+    pub(super) runtime: Runtime,
 }
 
 /// The running cluster components. Their tasks run until [`Clustered::stop`].
@@ -107,8 +108,9 @@ impl Clustered {
         let peers = GatedPeers { network: links.clone(), disks: components.disks.clone() };
         links.serve(Service::Raft, Arc::new(GatedService { peers, service: shards.raft_service() }));
         links.serve(Service::Shard, Arc::new(ServeSteps::new(replicas.clone(), runtime.clone())));
-        links.serve(Service::Session, Arc::new(sessions(components)));
-        links.serve(Service::Call, Arc::new(ServeCalls::new(Arc::clone(&components.users), shards.clone(), runtime.clone())));
+        let inbox = SessionInbox::start(&runtime.apply);
+        links.serve(Service::Session, inbox.serve(sessions(components)));
+        links.serve(Service::Call, inbox.serve(ServeCalls::new(Arc::clone(&components.users), shards.clone(), runtime.clone())));
         links.serve(Service::Pulse, heartbeats.clone());
         let problems = Arc::new(ProblemExchange { directory: Arc::clone(directory), peers: links.clone() });
         links.serve(Service::Problems, problems.clone());
@@ -129,6 +131,7 @@ impl Clustered {
         let notifier = LinkNotifier {
             directory: Arc::clone(directory),
             registry: Arc::clone(&components.registry),
+            inbox,
             clocks: Arc::clone(&clocks),
             shards: Arc::downgrade(shards),
         };
@@ -141,25 +144,27 @@ impl Clustered {
         let leaders = Leaders { me: shards.node_id(), ops: replicas.clone(), peers: links.clone() };
         let balancer = Balancer::new(Arc::clone(directory), log, leaders).replacing_after(config.cluster.replace_after.duration());
         let (disks, disk_state_files) = (Arc::clone(&components.disks), DiskStateFiles::of(config));
+        let Runtime { consensus, apply, background, .. } = runtime;
         let mut tasks = vec![
-            runtime.spawn(Arc::clone(&disks).announce(Arc::clone(directory), links.clone())),
-            runtime.spawn(disk_state_files.clone().persist_peers(Arc::clone(&disks))),
-            runtime.spawn(Arc::clone(&membership).follow(roster.clone())),
-            runtime.spawn(Arc::clone(&membership).keep_profile(profile(config))),
-            runtime.spawn(Arc::clone(&roster).persist()),
-            runtime.spawn(Arc::clone(directory).watch_over()),
-            runtime.spawn(heartbeats.run()),
-            runtime.spawn(problems.run()),
-            runtime.spawn(addresses.announce()),
-            runtime.spawn(announce_moved_members(Arc::clone(&membership))),
-            runtime.spawn(Arc::clone(&clocks).run()),
-            runtime.spawn(balancer.run()),
-            runtime.spawn(wipe_leftovers(Arc::clone(directory), replicas)),
-            runtime.spawn(Arc::clone(&router).watch_outcomes()),
+            consensus.spawn(Arc::clone(&disks).announce(Arc::clone(directory), links.clone())),
+            consensus.spawn(Arc::clone(directory).watch_over()),
+            consensus.spawn(heartbeats.run()),
+            consensus.spawn(problems.run()),
+            consensus.spawn(addresses.announce()),
+            consensus.spawn(Arc::clone(&clocks).run()),
+            // It wakes after every applied entry, so another lane would cost a thread switch each time.
+            apply.spawn(Arc::clone(&router).watch_outcomes()),
+            background.spawn(disk_state_files.clone().persist_peers(Arc::clone(&disks))),
+            background.spawn(Arc::clone(&membership).follow(roster.clone())),
+            background.spawn(Arc::clone(&membership).keep_profile(profile(config))),
+            background.spawn(Arc::clone(&roster).persist()),
+            background.spawn(announce_moved_members(Arc::clone(&membership))),
+            background.spawn(balancer.run()),
+            background.spawn(wipe_leftovers(Arc::clone(directory), replicas)),
         ];
         let schedule = backup_schedule(config, components, exports);
         let backup_problem = schedule.as_ref().map_or_else(|| watch::channel(None).1, |schedule| schedule.problem.subscribe());
-        tasks.extend(schedule.map(|schedule| runtime.spawn(schedule.run())));
+        tasks.extend(schedule.map(|schedule| background.spawn(schedule.run())));
         let status = Arc::new(ClusterStatus::new(Arc::clone(directory), Arc::clone(&membership), shards.clone(), clocks));
         let metrics = Arc::new(MetricsCollector::new(Arc::clone(directory), links.clone(), gauges));
         let (links, directory) = (Arc::clone(links), Arc::clone(directory));
@@ -214,7 +219,7 @@ impl Clustered {
             return Err(MetaRejection::from(difference).into());
         }
         let (membership, has_rejected_settings) = (Arc::clone(&self.membership), Arc::clone(&self.has_rejected_settings));
-        components.runtime.spawn(async move {
+        components.runtime.background.spawn(async move {
             membership.report_profile(&profile).await;
             if let Err(refusal) = membership.announce(introduction, settings).await {
                 error!(%refusal, "the cluster rejected this node's announcement");
@@ -248,9 +253,9 @@ impl Clustered {
     }
 
     /// Hands this node's shards over to other voters. Returns how many transferable shards it still leads.
-    pub(super) async fn hand_over(&self, runtime: &Handle, shards: &Arc<Shards>) -> usize {
+    pub(super) async fn hand_over(&self, runtime: &Runtime, shards: &Arc<Shards>) -> usize {
         let (shards, directory) = (Arc::clone(shards), Arc::clone(&self.directory));
-        let task = runtime.spawn(async move {
+        let task = runtime.background.spawn(async move {
             let load = |node: NodeId| directory.neighbour(node).map_or(usize::MAX, |neighbour| neighbour.about.owned.len());
             shards.hand_over_all(HAND_OVER_TIMEOUT, load).await
         });
@@ -259,12 +264,12 @@ impl Clustered {
 
     /// Follows the cluster's decisions about this node. Disconnects the clients when the node is drained. The returned
     /// receiver becomes true when the node has been removed and must exit.
-    pub(super) fn watch_own_status(&self, runtime: &Handle, connections: &Arc<Connections>, limits: &Limits) -> watch::Receiver<bool> {
+    pub(super) fn watch_own_status(&self, runtime: &Runtime, connections: &Arc<Connections>, limits: &Limits) -> watch::Receiver<bool> {
         let (removed, is_removed) = watch::channel(false);
         let (mut status, mut rejected) = (self.membership.standing(), self.links.refused_as_removed());
         let connections = Arc::clone(connections);
         let (spread, timeout) = (limits.drain_spread.duration(), limits.drain_timeout.duration());
-        runtime.spawn(async move {
+        runtime.background.spawn(async move {
             let is_leaving = |status: &Option<MemberStatus>| {
                 matches!(status, Some(MemberStatus::Draining | MemberStatus::Leaving | MemberStatus::Removed))
             };

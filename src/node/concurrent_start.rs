@@ -10,12 +10,12 @@ use std::net::TcpListener;
 use std::path::Path;
 use std::time::Duration;
 
-use tokio::runtime::Handle;
 use tracing::info;
 
 use super::NodeError;
 use super::seeds::Seeds;
 use crate::cluster::links::StartupListener;
+use crate::runtime::Runtime;
 use crate::shard::{Home, Identity};
 use crate::util::clock;
 
@@ -33,7 +33,7 @@ pub(super) async fn wait_for_turn(
     home: &Home,
     identity: &Identity,
     listener: &TcpListener,
-    runtime: &Handle,
+    runtime: &Runtime,
     data_dir: &Path,
 ) -> Result<StartupListener, NodeError> {
     let responder = seeds.respond_as(identity, listener, runtime)?;
@@ -98,7 +98,7 @@ mod tests {
                 let home = Home::open(None).unwrap();
                 home.prepare_join().unwrap();
                 let identity = home.joined(cluster_id, NodeId(1), 2).unwrap();
-                let started = wait_for_turn(&mut seeds, &home, &identity, &listener, &Handle::current(), Path::new("data")).await;
+                let started = wait_for_turn(&mut seeds, &home, &identity, &listener, &Runtime::current(), Path::new("data")).await;
                 // A node that yields also releases its port.
                 started.map(|responder| (responder, listener))
             }

@@ -6,7 +6,6 @@ use actix_web::web;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
-use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tracing::error;
@@ -46,6 +45,7 @@ use crate::interfaces::network::{IdentityRejection, Network};
 use crate::interfaces::peers::NodeId;
 use crate::interfaces::peers::Service;
 use crate::ledger::model::ids::EdgeId;
+use crate::runtime::Runtime;
 use crate::services::campaigns::Campaigns;
 use crate::services::merges::Merges;
 use crate::services::webhooks::{Hooks, Post};
@@ -75,8 +75,7 @@ pub struct CoreInputs<'a> {
     pub home: Home,
     /// The webhook transport.
     pub post: Arc<dyn Post>,
-    /// The runtime for shards and links.
-    pub runtime: Handle,
+    pub runtime: Runtime,
     /// Creates the links once the node's identity is known.
     pub network: MakeNetwork<'a>,
     /// Adjusts shard parameters that have no configuration key.
@@ -104,7 +103,7 @@ pub struct NodeCore {
     pub(super) credential_problems: watch::Sender<Vec<HealthProblem>>,
     rejection: watch::Receiver<Option<IdentityRejection>>,
     registry: Arc<Registry>,
-    pub(super) runtime: Handle,
+    pub(super) runtime: Runtime,
 }
 
 impl NodeCore {
@@ -175,6 +174,7 @@ impl NodeCore {
         let monitor = HealthMonitor::new(
             config,
             &clustered,
+            runtime.clone(),
             shards.clone(),
             Arc::clone(&campaigns),
             Arc::clone(&hooks),
@@ -183,19 +183,19 @@ impl NodeCore {
         let (recorded, rejection) = watch::channel(None);
         let (sso, read) = (api.sso.clone(), Arc::clone(&api.read));
         NodeCore {
-            webhook_task: runtime.spawn(Arc::clone(&hooks).run_maintenance()),
+            webhook_task: runtime.background.spawn(Arc::clone(&hooks).run_maintenance()),
             background_tasks: [
-                runtime.spawn(Arc::clone(&campaigns).run_maintenance()),
-                runtime.spawn(Arc::clone(&campaigns).run_archiving(config.campaigns.archive_after.duration().into())),
-                runtime.spawn(Arc::clone(&campaigns).run_retention()),
-                runtime.spawn(Arc::clone(&merges).run_maintenance()),
-                runtime.spawn(monitor.run()),
-                runtime.spawn(async move {
+                runtime.background.spawn(Arc::clone(&campaigns).run_maintenance()),
+                runtime.background.spawn(Arc::clone(&campaigns).run_archiving(config.campaigns.archive_after.duration().into())),
+                runtime.background.spawn(Arc::clone(&campaigns).run_retention()),
+                runtime.background.spawn(Arc::clone(&merges).run_maintenance()),
+                runtime.background.spawn(monitor.run()),
+                runtime.background.spawn(async move {
                     if let Some(sso) = sso {
                         sso.sign_outs.poll(read.as_ref()).await;
                     }
                 }),
-                runtime.spawn(RejectionFile::of(config, shards.identity()).record(clustered.links.rejection(), recorded)),
+                runtime.background.spawn(RejectionFile::of(config, shards.identity()).record(clustered.links.rejection(), recorded)),
             ],
             credential_problems,
             rejection,
@@ -221,10 +221,11 @@ impl NodeCore {
         let (hooks, campaigns, merges) = (self.hooks.clone(), self.campaigns.clone(), self.merges.clone());
         let shed = web::Data::from(Arc::clone(&self.clustered.shed));
         let event_names = web::Data::from(Arc::clone(&self.event_names));
-        let registry = Arc::clone(&self.registry);
+        let (registry, connection_lane) = (Arc::clone(&self.registry), self.runtime.connections.clone());
         move |app| {
             if let Some(arbiter) = Arbiter::try_current() {
                 registry.place(arbiter);
+                connection_lane.add_current_thread();
             }
             app.app_data(api.clone()).app_data(cluster.clone()).app_data(health.clone()).app_data(clients.clone());
             app.app_data(hooks.clone()).app_data(campaigns.clone()).app_data(merges.clone()).app_data(shed.clone());
@@ -330,7 +331,7 @@ impl NodeCore {
         self.api.close_feeds();
         let (spread, timeout) = (limits.drain_spread.duration(), limits.drain_timeout.duration());
         let connections = Arc::clone(&self.edge.connections);
-        let drained = self.runtime.spawn(async move { connections.drain(spread, timeout).await }).await;
+        let drained = self.runtime.background.spawn(async move { connections.drain(spread, timeout).await }).await;
         drained.unwrap_or_else(|error| {
             error!(%error, "draining failed");
             self.edge.connections.count()
@@ -373,7 +374,7 @@ async fn start_components(
     tune: Tune<'_>,
     links: Arc<dyn Network>,
     disks: Arc<KnownDisks>,
-    runtime: Handle,
+    runtime: Runtime,
 ) -> Result<(ClusterParts, Arc<Limits>), NodeError> {
     let config = joining_node.config;
     let meta = Arc::new(Meta::default());
@@ -405,11 +406,11 @@ async fn start_components(
     let limits = Arc::new(wiring::actor_limits(config));
     let registry = Registry::new(wiring::shared(shards.clone(), directory.clone(), limits.clone()));
     effects.connect(&registry);
-    let edge_routes = Routes::new(directory.clone(), links.clone(), registry.clone(), config.node.name.clone());
-    let sessions = Sessions::new(edge_routes, identity.shards);
-    runtime.spawn(Sessions::run_maintenance(Arc::downgrade(&sessions)));
+    let edge_routes = Routes::new(directory.clone(), links.clone(), registry.clone(), config.node.name.clone(), identity.shards);
+    let sessions = Sessions::new(edge_routes);
+    runtime.apply.spawn(Sessions::run_maintenance(Arc::downgrade(&sessions)));
     let connections = Connections::with_overload(joining_node.run, limits.clone(), Arc::clone(shards.overload()));
-    runtime.spawn(Connections::sweep(Arc::downgrade(&connections)));
+    runtime.background.spawn(Connections::sweep(Arc::downgrade(&connections)));
     let users: Arc<dyn Users> = registry.clone();
     Ok((ClusterParts { links, disks, directory, shards, registry, sessions, connections, users, runtime }, limits))
 }

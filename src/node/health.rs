@@ -9,6 +9,7 @@ use tokio::sync::watch;
 use tracing::{error, info, warn};
 
 use super::clustered::Clustered;
+use super::lane_health::LaneHealth;
 use super::ledger_health::LedgerHealth;
 use super::problem_log::ProblemLog;
 use crate::backup::BackupProblem;
@@ -16,6 +17,7 @@ use crate::cluster::directory::Directory;
 use crate::config::{Config, Span};
 use crate::interfaces::health::{HealthProblem, codes};
 use crate::interfaces::peers::NodeId;
+use crate::runtime::Runtime;
 use crate::services::campaigns::Campaigns;
 use crate::services::webhooks::Hooks;
 use crate::shard::Shards;
@@ -32,6 +34,7 @@ const NAMED_WEBHOOKS_MAX: usize = 8;
 /// Checks this node periodically. No check waits for a lock that a stalled disk could keep held.
 pub(super) struct HealthMonitor {
     directory: Arc<Directory>,
+    runtime: Runtime,
     shards: Arc<Shards>,
     campaigns: Arc<Campaigns>,
     hooks: Arc<Hooks>,
@@ -39,6 +42,7 @@ pub(super) struct HealthMonitor {
     credential_problems: watch::Receiver<Vec<HealthProblem>>,
     log: ProblemLog,
     disk_stall: Span,
+    lanes: LaneHealth,
     ledgers: LedgerHealth,
     /// Since when each member has been linked to one of this node's peers, but not to this node.
     unlinked_since: BTreeMap<NodeId, Instant>,
@@ -48,6 +52,7 @@ impl HealthMonitor {
     pub(super) fn new(
         config: &Config,
         clustered: &Clustered,
+        runtime: Runtime,
         shards: Arc<Shards>,
         campaigns: Arc<Campaigns>,
         hooks: Arc<Hooks>,
@@ -55,6 +60,7 @@ impl HealthMonitor {
     ) -> HealthMonitor {
         HealthMonitor {
             directory: Arc::clone(&clustered.directory),
+            runtime,
             shards,
             campaigns,
             hooks,
@@ -62,6 +68,7 @@ impl HealthMonitor {
             credential_problems,
             log: ProblemLog::default(),
             disk_stall: config.node.disk_stall,
+            lanes: LaneHealth::default(),
             ledgers: LedgerHealth::new(super::memory::ledger_limit(config)),
             unlinked_since: BTreeMap::new(),
         }
@@ -90,6 +97,7 @@ impl HealthMonitor {
         problems.extend(self.check_disk());
         problems.extend(self.check_damage());
         problems.extend(self.check_links());
+        problems.extend(self.check_lanes());
         problems.extend(self.check_backups());
         problems.extend(self.check_response_store());
         problems.extend(self.ledgers.check(&self.shards));
@@ -139,6 +147,11 @@ impl HealthMonitor {
         }
         let detail = || format!("no link to {peers}, which other nodes reach; hint: check the network and firewall between these nodes");
         (!peers.is_empty()).then(|| HealthProblem::new(codes::LINK_BROKEN, detail()))
+    }
+
+    fn check_lanes(&mut self) -> Option<HealthProblem> {
+        let lags = self.runtime.lag_meters().into_iter().map(|meter| (meter.lane(), meter.current()));
+        self.lanes.check(lags, clock::monotonic())
     }
 
     fn check_backups(&self) -> Option<HealthProblem> {

@@ -92,7 +92,7 @@ mod tests {
     use std::net::TcpListener;
     use std::sync::atomic::{AtomicU64, Ordering};
 
-    use tokio::runtime::Handle;
+    use crate::runtime::Runtime;
 
     use super::*;
     use crate::cluster::known_disks::DiskState;
@@ -132,7 +132,7 @@ mod tests {
             tls: None,
             tuning: LinkTuning::default(),
         };
-        let links = Links::new(config, Handle::current());
+        let links = Links::new(config, Runtime::current());
         links.serve(Service::Disk, disks.clone());
         let peers = GatedPeers { network: links.clone(), disks };
         links.serve(Service::Raft, Arc::new(GatedService { peers: peers.clone(), service: Arc::new(Replica(sync_count)) }));

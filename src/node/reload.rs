@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::runtime::Handle;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -16,6 +15,7 @@ use tracing::{info, warn};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::config::Config;
+use crate::runtime::Runtime;
 use crate::util::blocking;
 
 /// How often the files are checked for changes.
@@ -59,12 +59,12 @@ fn hashes_of<'a>(files: impl IntoIterator<Item = &'a PathBuf>) -> FileHashes {
 }
 
 /// Starts a task that watches the files until it is aborted. `known` holds the hashes of the contents in use.
-pub(super) fn spawn(runtime: &Handle, all: Vec<Reloadable>, known: FileHashes, status: watch::Sender<ReloadStatus>) -> JoinHandle<()> {
-    let _context = runtime.enter();
+pub(super) fn spawn(runtime: &Runtime, all: Vec<Reloadable>, known: FileHashes, status: watch::Sender<ReloadStatus>) -> JoinHandle<()> {
+    let _context = runtime.background.enter();
     // Install the handler before the task starts, which can be late on a busy machine. Until then, SIGHUP terminates
     // the process.
     let hang_up = signal(SignalKind::hangup());
-    runtime.spawn(async move {
+    runtime.background.spawn(async move {
         match hang_up {
             Ok(hang_up) => run(all, known, status, hang_up).await,
             Err(error) => warn!(%error, "cannot listen for SIGHUP; files will not be reloaded"),
@@ -161,11 +161,11 @@ mod tests {
 
     #[test]
     fn sighup_before_the_task_starts_causes_a_reload() {
-        // This runtime starts no task before `block_on`.
+        // This runtime runs its tasks only during `block_on`.
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let (status, mut statuses) = watch::channel(ReloadStatus::default());
         let unchanged = Reloadable { what: "a secret", files: Vec::new(), read: Box::new(|| Ok(())) };
-        spawn(runtime.handle(), vec![unchanged], FileHashes::new(), status);
+        spawn(&runtime.block_on(async { Runtime::current() }), vec![unchanged], FileHashes::new(), status);
 
         process::kill_process(process::getpid(), process::Signal::HUP).unwrap();
 

@@ -10,7 +10,6 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::future::join_all;
-use tokio::runtime::Handle;
 use tracing::error;
 
 use super::NodeError;
@@ -26,6 +25,7 @@ use crate::cluster::membership::wire::{JoinError, decode_join_response};
 use crate::cluster::meta::Settings;
 use crate::config::Config;
 use crate::interfaces::joining::Watcher;
+use crate::runtime::Runtime;
 use crate::shard::{Home, Identity};
 use crate::util::backoff::Backoff;
 
@@ -97,7 +97,7 @@ impl Seeds {
     ///
     /// # Errors
     /// Returns [`NodeError::ClusterListen`] if the listener cannot be used.
-    pub(super) fn respond_as(&self, identity: &Identity, listener: &TcpListener, runtime: &Handle) -> Result<StartupListener, NodeError> {
+    pub(super) fn respond_as(&self, identity: &Identity, listener: &TcpListener, runtime: &Runtime) -> Result<StartupListener, NodeError> {
         let starting = Starting {
             secret: self.joiner.secret.clone(),
             tls: self.joiner.tls.clone(),

@@ -3,7 +3,6 @@
 use std::net::TcpListener;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tracing::info;
 
@@ -16,7 +15,6 @@ use super::joining::{self, CatchUpFailures, CatchingUp, JoiningNode};
 use super::member_addresses::LinkRoster;
 use super::reload::{self, ReloadStatus, Reloadable};
 use super::seeds::Seeds;
-use super::shard_runtime::ShardRuntime;
 use super::wiring::LinkKeys;
 use super::{Node, NodeError, check, concurrent_start, file_limit, supervisor, wiring};
 use crate::cluster::links::{LinkTls, Links, StartupListener};
@@ -26,6 +24,7 @@ use crate::http::server::tls::Certificate;
 use crate::http::server::{self, Server, ServerError, Site};
 use crate::interfaces::joining::Watcher;
 use crate::interfaces::network::{IdentityRejection, Network as _};
+use crate::runtime::{Runtime, Threads};
 use crate::shard::Home;
 use crate::shard::data_dir::set_aside;
 use crate::telemetry::traces;
@@ -37,7 +36,7 @@ struct Resources {
     cluster_listener: TcpListener,
     secrets: secrets::Origin,
     server: server::Settings,
-    threads: ShardRuntime,
+    threads: Threads,
 }
 
 impl Resources {
@@ -52,10 +51,10 @@ impl Resources {
         metrics::gauge!(crate::telemetry::names::CONNECTIONS_MAX).set(f64::from(config.limits.connections));
         super::memory::detect(config);
         let server = wiring::server_settings(config, budget)?;
-        let threads = ShardRuntime::start(usize::from(config.cluster.threads)).map_err(NodeError::Threads)?;
+        let threads = Threads::start(usize::from(config.cluster.threads)).map_err(NodeError::Threads)?;
         if let Some(url) = &config.traces.otlp_url {
             let settings = traces::Settings { url, percent: config.traces.sample_percent, node: &config.node.name };
-            traces::start(&settings, &threads.handle())?;
+            traces::start(&settings, &threads.runtime)?;
         }
         Ok(Resources { listener, cluster_listener, secrets, server, threads })
     }
@@ -85,13 +84,13 @@ pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>, mo
     // Finding the cluster may take long, possibly because the secret is outdated, so start reloading now. From here on,
     // SIGHUP no longer terminates the process.
     let early_reloaders = link_key_reloaders(&config, &keys);
-    let early_reload = reload::spawn(&resources.threads.handle(), early_reloaders, hashes.clone(), watch::Sender::default());
+    let early_reload = reload::spawn(&resources.threads.runtime, early_reloaders, hashes.clone(), watch::Sender::default());
     let cluster_address = resources.cluster_listener.local_addr().map_err(ServerError::Start)?;
     let home = home(&config)?;
     let has_made_cluster = join_target.is_none() && home.identity().is_none();
     let SeedOutcome { seeds, joining, responder } = match join_target {
         None => SeedOutcome::default(),
-        Some(target) => find_cluster(target, &home, &config, &keys, &resources.cluster_listener, &resources.threads.handle()).await?,
+        Some(target) => find_cluster(target, &home, &config, &keys, &resources.cluster_listener, &resources.threads.runtime).await?,
     };
     // `--expect` creates a cluster only after listening for former peers.
     let has_bootstrapped = seeds.is_some() && joining.is_none();
@@ -107,10 +106,10 @@ pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>, mo
             cluster: cluster_address,
             home,
             post: drill::post(&config, mode),
-            runtime: resources.threads.handle(),
+            runtime: resources.threads.runtime.clone(),
             network: &mut |identity, disks| {
                 let link_config = wiring::link_config(&joining_node, keys.clone(), identity, Arc::clone(disks));
-                let new_links = Links::new(link_config, resources.threads.handle());
+                let new_links = Links::new(link_config, resources.threads.runtime.clone());
                 links = Some(Arc::clone(&new_links));
                 Ok(new_links)
             },
@@ -130,7 +129,7 @@ pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>, mo
     let links = links.expect("a started node has links");
     if let Some(seeds) = seeds {
         let Clustered { directory, roster, .. } = &core.clustered;
-        resources.threads.spawn(seeds.probe_while_members_missing(
+        resources.threads.runtime.background.spawn(seeds.probe_while_members_missing(
             core.shards.cluster_id().to_owned(),
             Arc::clone(directory),
             Arc::clone(roster),
@@ -162,17 +161,17 @@ pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>, mo
         reloads,
         problems: core.credential_problems.clone(),
     };
-    threads.spawn(credentials.run());
+    threads.runtime.background.spawn(credentials.run());
     let mut reloaders = core.key_reloaders(&config);
     reloaders.extend(certificate.map(|certificate| http_cert_reloader(&config, certificate)));
     reloaders.extend(core.secret_reloader(&config, keys.secret));
     reloaders.extend(keys.tls.map(|tls| link_cert_reloader(&config, tls)));
     early_reload.abort();
-    reload::spawn(&threads.handle(), reloaders, hashes, reload_status);
+    reload::spawn(&threads.runtime, reloaders, hashes, reload_status);
     if let Some(address) = wiring::jwks_source(&config).filter(|_| mode == Mode::Normal) {
-        threads.spawn(address.keep_fresh(Arc::clone(&core.edge)));
+        threads.runtime.background.spawn(address.keep_fresh(Arc::clone(&core.edge)));
     }
-    let failed = supervisor::spawn(&threads, &core.shards, &links, &core.clustered);
+    let failed = supervisor::spawn(&threads.runtime, &core.shards, &links, &core.clustered);
     let catching_up = joining.map(|Joining { progress, .. }| {
         let failures = CatchUpFailures { removed: links.refused_as_removed(), rejection: core.rejection(), failed: failed.clone() };
         CatchingUp { failures, progress }
@@ -197,7 +196,7 @@ async fn find_cluster(
     config: &Config,
     keys: &LinkKeys,
     listener: &TcpListener,
-    runtime: &Handle,
+    runtime: &Runtime,
 ) -> Result<SeedOutcome, NodeError> {
     let progress = super::service_manager::report_bootstrap(progress);
     let mut seeds = Seeds::new(peers, config, keys.clone(), listener.local_addr().map_err(ServerError::Start)?);

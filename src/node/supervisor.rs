@@ -10,8 +10,8 @@ use tokio::sync::watch;
 use tokio::time::MissedTickBehavior;
 
 use super::clustered::Clustered;
-use super::shard_runtime::ShardRuntime;
 use crate::cluster::links::Links;
+use crate::runtime::Runtime;
 use crate::shard::Shards;
 use crate::telemetry;
 
@@ -20,10 +20,10 @@ const UPKEEP_EVERY_POLLS: u32 = 10;
 
 /// Starts the periodic task. The receiver becomes true at the first check after a group fails or `has_rejected_settings` is set.
 /// The log has the cause.
-pub(super) fn spawn(threads: &ShardRuntime, shards: &Arc<Shards>, links: &Arc<Links>, clustered: &Clustered) -> watch::Receiver<bool> {
+pub(super) fn spawn(runtime: &Runtime, shards: &Arc<Shards>, links: &Arc<Links>, clustered: &Clustered) -> watch::Receiver<bool> {
     let (failed, receiver) = watch::channel(false);
     let has_rejected_settings = Arc::clone(&clustered.has_rejected_settings);
-    threads.spawn(supervise(Arc::downgrade(shards), Arc::clone(links), has_rejected_settings, failed));
+    runtime.background.spawn(supervise(Arc::downgrade(shards), Arc::clone(links), has_rejected_settings, failed));
     receiver
 }
 

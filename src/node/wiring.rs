@@ -38,6 +38,7 @@ use crate::services::webhooks::{self, Addresses, Hooks, HttpPost, Post, Sealer, 
 use crate::session;
 use crate::session::owner::registry::{ClusterUsers, OwnedShards, Shared};
 use crate::shard::config::{ShardsConfig, Tuning};
+use crate::shard::timeouts::link_silence;
 use crate::shard::{Home, Identity, Shards, hash};
 use crate::util::rng::rng;
 
@@ -307,7 +308,7 @@ pub(super) fn link_config(joining_node: &JoiningNode<'_>, keys: LinkKeys, identi
         disks,
         secret: keys.secret,
         tls: keys.tls,
-        tuning: LinkTuning::default(),
+        tuning: LinkTuning { silent_ms: Millis::from(link_silence(config.cluster.lease.duration())).0, ..LinkTuning::default() },
     }
 }
 

@@ -1,4 +1,4 @@
-//! Dispatches session messages from other nodes to local user actors or connections. Runs on the link's task and never
+//! Dispatches session messages from other nodes to local user actors or connections. Runs on the apply lane and never
 //! waits.
 
 use bytes::Bytes;

@@ -1,8 +1,10 @@
 //! Shard configuration and its defaults.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use super::error::ShardError;
+use super::timeouts::Timeouts;
 use crate::ledger::model::limits::Settings;
 
 /// Configuration of a node's shards.
@@ -43,7 +45,7 @@ pub struct Tuning {
     pub user_in_flight_max: usize,
     /// Interval between a leader's heartbeats.
     pub heartbeat_ms: u64,
-    /// Lower bound of the election timeout. `election_max_ms` is the upper bound.
+    /// `cluster.election_timeout_min` and `cluster.election_timeout_max`. See [`super::timeouts`].
     pub election_min_ms: u64,
     pub election_max_ms: u64,
     /// Maximum memory per group for caching entries that are already synced to disk.
@@ -105,10 +107,18 @@ impl Tuning {
         Tuning { snapshot_log_bytes: 4 * 1024 * 1024, keep_log_bytes: 512 * 1024, ..Tuning::default() }
     }
 
-    /// Time after a quorum's acknowledgement for which an owner welcomes hellos before their commit. No election
-    /// timeout expires that soon.
-    pub(super) fn early_welcome_ms(&self) -> u64 {
-        self.election_min_ms.min(3 * self.heartbeat_ms)
+    pub(crate) fn timeouts(&self) -> Timeouts {
+        Timeouts {
+            heartbeat: Duration::from_millis(self.heartbeat_ms),
+            election_min: Duration::from_millis(self.election_min_ms),
+            election_max: Duration::from_millis(self.election_max_ms),
+        }
+    }
+
+    /// How long a leader without a quorum keeps its commands. It rejects them shortly before their callers time out, so
+    /// that those know that nothing was applied.
+    pub(crate) fn quorum_wait(&self) -> Duration {
+        Duration::from_millis(self.read_timeout_ms) * 4 / 5
     }
 
     /// Maximum log size kept for a replica that responds but lags.
@@ -131,8 +141,8 @@ impl Default for Tuning {
             quiet_delay_ms: 1_000,
             user_in_flight_max: 64,
             heartbeat_ms: 100,
-            election_min_ms: 300,
-            election_max_ms: 500,
+            election_min_ms: 500,
+            election_max_ms: 750,
             tail_bytes_max: 1024 * 1024,
             snapshot_log_bytes: 64 * 1024 * 1024,
             snapshot_interval_ms: 600_000,

@@ -1,10 +1,12 @@
 //! The openraft state machine. Every replica applies every entry, but only the proposing node returns the replies.
+//!
+//! openraft calls it on the consensus lane, so everything that needs the ledger's lock moves to the apply lane.
 
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use futures_util::{Stream, StreamExt};
+use futures_util::{Stream, TryStreamExt as _};
 use metrics::{Histogram, counter, histogram};
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend, RaftSnapshotBuilder, Snapshot};
@@ -14,20 +16,22 @@ use tracing::info;
 use super::files::blocking;
 use super::snapshot::data::SnapshotData;
 use super::snapshot::store::SnapshotStore;
-use super::state::content::{Content, Frozen, Proposed};
+use super::state::content::{Content, DetachedState, Frozen, Proposed};
 use super::types::{Entry, LogId, Membership, Replies, SnapshotMeta, TypeConfig, group_name};
 use crate::ledger::model::ids::ShardId;
+use crate::runtime::Runtime;
 use crate::telemetry::names;
 use crate::util::clock;
 
 pub type Raft = openraft::Raft<TypeConfig, Machine>;
 
 /// Number of entries applied between yields, so that a long replay does not starve other tasks.
-const ENTRIES_PER_YIELD: u32 = 16;
+const ENTRIES_PER_YIELD: usize = 16;
 
 pub struct Machine {
     shared: Arc<MachineShared>,
     snapshots: Arc<SnapshotStore>,
+    runtime: Runtime,
     apply_seconds: Histogram,
 }
 
@@ -65,25 +69,55 @@ impl Machine {
         snapshots: Arc<SnapshotStore>,
         restored: Option<SnapshotMeta>,
         content: Arc<dyn Content>,
+        runtime: Runtime,
     ) -> (Machine, Arc<MachineShared>) {
         let marks = restored.map_or_else(Marks::default, Marks::of);
         let applied = watch::Sender::new(marks.applied());
         let shared = Arc::new(MachineShared { shard, content, marks: Mutex::new(marks), applied });
         let apply_seconds = histogram!(names::APPLY_SECONDS, "shard" => group_name(shard));
-        (Machine { shared: shared.clone(), snapshots, apply_seconds }, shared)
+        (Machine { shared: shared.clone(), snapshots, runtime, apply_seconds }, shared)
     }
 
-    /// Publishes the applied index, and persists the storage effects of the entries so far. openraft reports entries
-    /// as applied only afterwards, so linearizable reads and snapshots see those effects.
-    async fn finish_batch(&self) -> io::Result<()> {
-        self.shared.content.applied();
-        self.shared.publish_applied();
-        if !self.snapshots.has_storage_effects() {
-            return Ok(());
+    /// Runs a task that needs the ledger's lock.
+    async fn on_apply_lane<T: Send + 'static>(&self, task: impl Future<Output = T> + Send + 'static) -> T {
+        match self.runtime.apply.run(task).await {
+            Ok(result) => result,
+            Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
+            // The lanes are stopping, so this task is about to be dropped too.
+            Err(_) => std::future::pending().await,
         }
-        let snapshots = self.snapshots.clone();
-        blocking(move || snapshots.persist_storage_effects()).await
     }
+}
+
+async fn apply_entries(
+    shared: Arc<MachineShared>,
+    snapshots: Arc<SnapshotStore>,
+    entries: Vec<EntryResponder<TypeConfig>>,
+) -> io::Result<()> {
+    for (applied_count, (entry, responder)) in entries.into_iter().enumerate() {
+        if applied_count > 0 && applied_count.is_multiple_of(ENTRIES_PER_YIELD) {
+            finish_batch(&shared, &snapshots).await?;
+            tokio::task::yield_now().await;
+        }
+        // Only the proposing process has a responder, even if it has since lost leadership.
+        let proposed = if responder.is_some() { Proposed::Here } else { Proposed::Elsewhere };
+        let replies = shared.apply(entry, proposed)?;
+        if let Some(responder) = responder {
+            responder.send(replies);
+        }
+    }
+    finish_batch(&shared, &snapshots).await
+}
+
+/// Publishes the applied index, and persists the storage effects of the entries so far. openraft reports entries as
+/// applied only afterwards, so linearizable reads and snapshots see those effects.
+async fn finish_batch(shared: &MachineShared, snapshots: &Arc<SnapshotStore>) -> io::Result<()> {
+    shared.publish_applied();
+    if !snapshots.has_storage_effects() {
+        return Ok(());
+    }
+    let snapshots = Arc::clone(snapshots);
+    blocking(move || snapshots.persist_storage_effects()).await
 }
 
 impl Marks {
@@ -164,7 +198,17 @@ impl MachineShared {
         (!marks.is_applying && !self.is_broken()).then(|| (marks.applied().index, self.content.freeze()))
     }
 
+    /// Replaces the content with that of a snapshot, and returns the old one.
+    fn replace(&self, meta: SnapshotMeta, new: DetachedState) -> io::Result<DetachedState> {
+        self.marks().is_applying = true;
+        let old = self.content.replace(new)?;
+        *self.marks() = Marks::of(meta);
+        self.publish_applied();
+        Ok(old)
+    }
+
     fn publish_applied(&self) {
+        self.content.applied();
         let applied = self.marks().applied();
         self.applied.send_replace(applied);
     }
@@ -179,33 +223,21 @@ impl RaftStateMachine<TypeConfig> for Machine {
         Ok((marks.last_applied, marks.membership.clone()))
     }
 
-    async fn apply<Strm>(&mut self, mut entries: Strm) -> Result<(), io::Error>
+    async fn apply<Strm>(&mut self, entries: Strm) -> Result<(), io::Error>
     where
         Strm: Stream<Item = Result<EntryResponder<TypeConfig>, io::Error>> + Unpin + OptionalSend,
     {
         let started = clock::monotonic();
-        let mut applied_count = 0;
-        while let Some(next) = entries.next().await {
-            let (entry, responder) = next?;
-            // Only the proposing process has a responder, even if it has since lost leadership.
-            let proposed = if responder.is_some() { Proposed::Here } else { Proposed::Elsewhere };
-            let replies = self.shared.apply(entry, proposed)?;
-            if let Some(responder) = responder {
-                responder.send(replies);
-            }
-            applied_count += 1;
-            if applied_count % ENTRIES_PER_YIELD == 0 {
-                self.finish_batch().await?;
-                tokio::task::yield_now().await;
-            }
-        }
-        self.finish_batch().await?;
+        // openraft has already read these entries into memory.
+        let entries = entries.try_collect().await?;
+        self.on_apply_lane(apply_entries(self.shared.clone(), self.snapshots.clone(), entries)).await?;
         self.apply_seconds.record(clock::monotonic().saturating_duration_since(started));
         Ok(())
     }
 
     async fn get_snapshot_builder(&mut self) -> SnapshotBuilder {
-        let (meta, view) = self.shared.freeze();
+        let shared = self.shared.clone();
+        let (meta, view) = self.on_apply_lane(async move { shared.freeze() }).await;
         self.shared.marks().replay_time = Duration::ZERO;
         SnapshotBuilder { shard: self.shared.shard, meta, view: Some(view), snapshots: self.snapshots.clone() }
     }
@@ -214,11 +246,8 @@ impl RaftStateMachine<TypeConfig> for Machine {
         let started = clock::monotonic();
         let (snapshots, expected, rebuild) = (self.snapshots.clone(), meta.clone(), self.shared.content.rebuild());
         let new = blocking(move || snapshots.install(&expected, snapshot, rebuild).map_err(io::Error::other)).await?;
-        self.shared.marks().is_applying = true;
-        let old = self.shared.content.replace(new)?;
-        *self.shared.marks() = Marks::of(meta.clone());
-        self.shared.content.applied();
-        self.shared.publish_applied();
+        let (shared, installed) = (self.shared.clone(), meta.clone());
+        let old = self.on_apply_lane(async move { shared.replace(installed, new) }).await?;
         // Noted again, because a rewrite that began during the installation does not cover the new snapshot's index.
         let snapshots = self.snapshots.clone();
         let responses = blocking(move || snapshots.record_erasure().map(|()| snapshots.responses().map(|store| store.count()))).await?;
@@ -226,8 +255,8 @@ impl RaftStateMachine<TypeConfig> for Machine {
         let took_ms = clock::monotonic().saturating_duration_since(started).as_millis() as u64;
         let index = self.shared.applied_index();
         info!(shard = group_name(self.shared.shard), index, responses, took_ms, "snapshot installed");
-        // Dropping a whole ledger is slow, so do it in the background.
-        tokio::spawn(crate::util::blocking::run(move || drop(old)));
+        // Dropping a whole ledger is slow.
+        self.runtime.background.spawn(crate::util::blocking::run(move || drop(old)));
         Ok(())
     }
 

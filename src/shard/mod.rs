@@ -22,7 +22,7 @@
 //!
 //! | Part | Content |
 //! |---|---|
-//! | `runtime`, `types`, [`error`], [`config`], [`hash`], `files` | Definitions and helpers |
+//! | `raft_runtime`, `types`, [`error`], [`config`], [`timeouts`], [`hash`], `files` | Definitions and helpers |
 //! | [`log`] | The Raft logs of all groups |
 //! | [`data_dir`], `erasure` | The data directory, the node's identity, and the marker of pending erasures |
 //! | [`state`] with `snapshot::format` | The replicated state in memory, and its encoding |
@@ -36,7 +36,8 @@
 //!
 //! # Invariants
 //!
-//! - Nothing blocks the Raft runtime.
+//! - openraft runs on the consensus lane, and nothing there takes a ledger's lock. The proposer and the ledger run on the
+//!   apply lane. See [`crate::runtime`].
 //! - One committer performs the log writes of all groups, in order.
 //! - No write is acknowledged before it is synced.
 //! - Data read from disk is verified. Damage is reported and never repaired by guessing.
@@ -54,12 +55,13 @@ pub(crate) mod backup;
 pub(crate) mod data_dir;
 pub(crate) mod config;
 pub(crate) mod error;
+pub mod timeouts;
 pub mod hash;
 pub mod shards;
 pub mod alone;
 
 mod types;
-mod runtime;
+mod raft_runtime;
 #[cfg(test)]
 mod tests;
 #[cfg(test)]

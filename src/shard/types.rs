@@ -23,7 +23,7 @@ openraft::declare_raft_types!(
         R = Replies,
         NodeId = u64,
         Node = Node,
-        AsyncRuntime = super::runtime::Runtime,
+        AsyncRuntime = super::raft_runtime::RaftRuntime,
         LeaderId = openraft::impls::leader_id_std::LeaderId<Self::Term, Self::NodeId>,
 );
 

@@ -80,6 +80,8 @@ pub(super) const HELP: &[(&str, &str)] = &[
     (names::MEMORY_MAX_BYTES, "Memory available to the process at startup: its cgroup limit or physical memory, in bytes."),
     (names::CONNECTIONS_MAX, "Number of client connections that limits.connections and the open file limit allow."),
     (names::OVERLOAD_LEVEL, "0 if the node keeps up, 1 while it slows imports and reports, and 2 while it also limits new visitors."),
+    (names::LANE_LAG_SECONDS, "Time for which a task that is ready waits for a thread, by lane, in seconds."),
+    (names::ATTACHES_WAITING, "Number of client connections on this node that wait for their turn to attach to their shard."),
     (names::SHARD_OWNER, "1 if this node owns the shard, otherwise 0."),
     (names::SHARD_TERM, "Current Raft term of the shard."),
     (names::SHARD_APPLIED_INDEX, "Index of the last log entry that this node applied to the shard."),

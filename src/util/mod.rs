@@ -7,6 +7,5 @@ pub mod clock;
 pub(crate) mod export;
 pub(crate) mod in_flight;
 pub(crate) mod outbound;
-pub(crate) mod overload;
 pub mod rng;
 pub(crate) mod throttle;

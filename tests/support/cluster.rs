@@ -64,8 +64,8 @@ impl Plan {
         Plan { nodes, settings, storage: Storage::Disk, replication: 3, has_network: false, hosts: Vec::new(), zones: &[] }
     }
 
-    /// Uses the product's Raft timeouts instead of the longer ones that save CPU time. A one-way cut takes about three
-    /// seconds to detect, so a longer election would use up the rest of the request timeout.
+    /// Uses the product's Raft timeouts instead of the longer ones that save CPU time. A longer election could use up
+    /// the request timeout.
     pub fn with_default_election_timeouts(mut self) -> Plan {
         for key in ["cluster.heartbeat", "cluster.election_timeout_min", "cluster.election_timeout_max"] {
             self.settings = self.settings.without(key);

@@ -15,39 +15,42 @@ const ALLOWED: &[(&str, &str)] = &[
     ("util/export", ""),
     ("util/in_flight", ""),
     ("util/outbound", "util/clock"),
-    ("util/overload", "util/clock"),
     ("util/throttle", "util/clock"),
+    ("runtime", "ledger telemetry util/clock"),
     ("interfaces", "ledger"),
     ("telemetry", ""),
-    ("telemetry/traces", "ledger util/clock util/rng util/blocking util/outbound telemetry"),
+    ("telemetry/traces", "runtime ledger util/clock util/rng util/blocking util/outbound telemetry"),
     ("protocol", "ledger"),
     ("config", "ledger protocol telemetry"),
-    ("shard", "ledger interfaces telemetry util/backoff util/clock util/rng util/blocking util/in_flight util/overload util/throttle"),
-    ("cluster", "shard session protocol ledger interfaces telemetry util/clock util/rng util/backoff"),
-    ("session", "ledger protocol interfaces telemetry telemetry/traces util/clock util/rng util/in_flight util/backoff util/throttle"),
-    ("edge", "session services/merges services/tracking ledger protocol interfaces telemetry util/clock util/rng util/overload"),
+    ("shard", "ledger interfaces telemetry util/backoff util/clock util/rng util/blocking util/in_flight runtime util/throttle"),
+    ("cluster", "runtime shard session protocol ledger interfaces telemetry util/clock util/rng util/backoff"),
+    (
+        "session",
+        "runtime ledger protocol interfaces telemetry telemetry/traces util/clock util/rng util/in_flight util/backoff util/throttle",
+    ),
+    ("edge", "session services/merges services/tracking ledger protocol interfaces telemetry util/clock util/rng runtime"),
     ("services", ""),
     ("services/outcome_feed", "ledger interfaces protocol"),
     (
         "services/webhooks",
-        "services/outcome_feed ledger interfaces protocol config telemetry util/clock util/rng util/backoff util/outbound",
+        "services/outcome_feed ledger interfaces protocol config runtime telemetry util/clock util/rng util/backoff util/outbound",
     ),
-    ("services/campaigns", "ledger interfaces telemetry util/clock util/rng"),
+    ("services/campaigns", "runtime ledger interfaces telemetry util/clock util/rng"),
     ("services/audiences", "ledger interfaces util/blocking"),
     ("services/merges", "ledger interfaces"),
     ("services/notes", "ledger interfaces"),
     ("services/tracking", "ledger interfaces telemetry util/clock util/rng"),
-    ("backup", "shard ledger interfaces config telemetry util/clock util/rng util/backoff"),
+    ("backup", "runtime shard ledger interfaces config telemetry util/clock util/rng util/backoff"),
     (
         "http",
         "services/campaigns services/merges services/tracking services/outcome_feed services/webhooks edge session protocol \
          services/audiences interfaces ledger config telemetry telemetry/traces util/blocking util/bundles util/clock util/export util/rng \
-         services/notes util/overload",
+         services/notes runtime",
     ),
     (
         "node",
         "services/campaigns services/merges services/outcome_feed services/webhooks http backup edge session cluster shard config \
-         protocol interfaces ledger telemetry telemetry/traces util/clock util/rng util/blocking util/backoff",
+         protocol interfaces ledger runtime telemetry telemetry/traces util/clock util/rng util/blocking util/backoff",
     ),
     ("client", ""),
     ("tools", ""),
@@ -104,7 +107,7 @@ const LEDGER_EXCEPTIONS: &[(&str, &str)] = &[
 
 /// The layers of the `shard` module, lowest first.
 const SHARD_LAYERS: &[&str] = &[
-    "runtime types error config hash files",
+    "raft_runtime types error config timeouts hash files",
     "log",
     "data_dir erasure",
     "state snapshot/format",

@@ -7,6 +7,7 @@
 mod ports;
 mod source;
 mod imports;
+mod lanes;
 mod words;
 mod logs;
 mod secrets;

@@ -1,7 +1,8 @@
 //! Moves replicas and leaders towards the target placement, one small step at a time.
 //!
 //! Start at [`Balancer`]. [`placement`] computes the target, [`step`] picks the next change for one group, and [`ops`]
-//! has the group's leader perform it. `absences` decides when the replicas of an unreachable node are replaced.
+//! has the group's leader perform it. `absences` decides when the replicas of an unreachable node are replaced, and
+//! `calm` when a leader may return after an election.
 
 pub(crate) mod ops;
 pub(crate) mod step;
@@ -9,6 +10,7 @@ pub(crate) mod placement;
 pub(crate) mod zones;
 pub(super) mod leaders;
 mod absences;
+mod calm;
 mod meta_voters;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,6 +21,7 @@ use tokio::task::JoinSet;
 use tracing::{debug, info, warn};
 
 use self::absences::Absences;
+use self::calm::Calm;
 use self::ops::{Group, GroupMembers, Leaders, OpError};
 use self::placement::{Nodes, Size};
 use self::step::{GroupTarget, LiveNodes, NextAction, is_copying, next_step};
@@ -57,6 +60,7 @@ pub(crate) struct Balancer {
     /// The groups with a pass in flight, and the limits of that pass.
     busy: BTreeMap<Group, PassLimits>,
     absences: Absences,
+    calm: Calm,
     /// The failed nodes that have been logged.
     reported_failed: BTreeSet<NodeId>,
     /// When each group's cooldown ends.
@@ -75,12 +79,14 @@ struct PassLimits {
     /// The leader is not transferred before this time.
     leader_fixed_until: Option<Instant>,
     may_copy: bool,
+    waits_for_calm: bool,
 }
 
 impl PassLimits {
     fn restrict(self, live: &LiveNodes) -> LiveNodes {
         let is_leader_fixed = self.leader_fixed_until.is_some_and(|until| clock::monotonic() < until);
-        LiveNodes { defers_copies: !self.may_copy, ..if is_leader_fixed { live.without_moves() } else { live.clone() } }
+        let live = if is_leader_fixed { live.without_moves() } else { live.clone() };
+        LiveNodes { defers_copies: !self.may_copy, waits_for_calm: self.waits_for_calm, ..live }
     }
 }
 
@@ -109,6 +115,7 @@ impl Balancer {
             working: JoinSet::new(),
             busy: BTreeMap::new(),
             absences: Absences::default(),
+            calm: Calm::default(),
             reported_failed: BTreeSet::new(),
             cooldowns: BTreeMap::new(),
             leader_fixed_until: BTreeMap::new(),
@@ -137,6 +144,7 @@ impl Balancer {
             leading.mark_unchanged();
             news.mark_unchanged();
             self.observe_absences();
+            self.observe_calm();
             let has_work = context.leads() && self.run_passes().await;
             let tick = if has_work { BUSY_TICK } else { IDLE_TICK };
             tokio::select! {
@@ -158,6 +166,18 @@ impl Balancer {
         }
         let absent = state.storage_nodes().map(|(node, _)| node).filter(|node| !directory.is_linked_to_any(*node)).collect();
         self.absences.observe(&absent, clock::monotonic());
+    }
+
+    fn observe_calm(&mut self) {
+        let directory = &self.context.directory;
+        let (state, now) = (directory.meta().state(), clock::monotonic());
+        let may_lead = self.context.may_lead(&state);
+        for (shard, placed) in &state.placement {
+            if let Some(owner) = directory.owner_of(*shard) {
+                self.calm.observe_leader(*shard, owner.node, placed, &may_lead, now);
+            }
+        }
+        self.calm.observe_load(state.members().any(|(node, _)| directory.has_lagging_lane(node)), now);
     }
 
     /// Returns the nodes to plan with, and logs those that have just failed.
@@ -216,7 +236,8 @@ impl Balancer {
             }
             // The metadata is small, and a new node cannot serve without it.
             let may_copy = group == Group::Meta || copying.contains(&group) || copying.len() < COPIES_MAX;
-            let limits = PassLimits { leader_fixed_until: self.leader_fixed_until.get(&group).copied(), may_copy };
+            let waits_for_calm = matches!(group, Group::Shard(shard) if self.calm.is_waiting(shard));
+            let limits = PassLimits { leader_fixed_until: self.leader_fixed_until.get(&group).copied(), may_copy, waits_for_calm };
             if self.context.has_work(group, &state, meta.as_ref(), &limits.restrict(&live)) {
                 copying.extend((may_copy && group != Group::Meta).then_some(group));
                 self.busy.insert(group, limits);
@@ -282,13 +303,16 @@ impl PassContext {
         [Group::Meta].into_iter().chain(shards)
     }
 
-    fn live(&self, state: &MetaState) -> LiveNodes {
+    fn may_lead(&self, state: &MetaState) -> BTreeSet<NodeId> {
         let is_ready = |(node, member): &(NodeId, &Member)| member.standing == MemberStatus::Ready && !self.is_shutting_down(*node);
-        let may_lead =
-            state.members().filter(is_ready).map(|(node, _)| node).filter(|node| !self.directory.should_not_lead(*node)).collect();
+        state.members().filter(is_ready).map(|(node, _)| node).filter(|node| !self.directory.should_not_lead(*node)).collect()
+    }
+
+    fn live(&self, state: &MetaState) -> LiveNodes {
+        let may_lead = self.may_lead(state);
         let names = state.members().map(|(node, member)| (node, member.name.clone())).collect();
         let staying = state.members().filter(|(_, member)| member.standing != MemberStatus::Leaving).map(|(node, _)| node).collect();
-        LiveNodes { reachable: self.directory.reachable(), may_lead, staying, zones: Zones::of(state), names, defers_copies: false }
+        LiveNodes { reachable: self.directory.reachable(), may_lead, staying, zones: Zones::of(state), names, ..LiveNodes::default() }
     }
 
     /// Whether a node is shutting down. It hands over its leaderships and must not get them back, whatever its status.

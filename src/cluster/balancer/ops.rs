@@ -8,13 +8,13 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 use tracing::debug;
 
 use crate::cluster::format;
 use crate::interfaces::peers::{Lane, NodeId, PeerError, PeerResponder, Peers, Serve, Service};
 use crate::ledger::model::ids::ShardId;
+use crate::runtime::Runtime;
 
 /// A step may need a quorum in both the old and the new membership.
 const STEP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -156,14 +156,14 @@ impl Leaders {
 /// Serves [`Service::Shard`].
 pub(crate) struct ServeSteps {
     ops: Arc<dyn ShardOps>,
-    runtime: Handle,
+    runtime: Runtime,
     permits: Arc<Semaphore>,
 }
 
 impl ServeSteps {
-    /// Steps run on `runtime`.
+    /// Steps run on the background lane.
     #[must_use]
-    pub fn new(ops: Arc<dyn ShardOps>, runtime: Handle) -> ServeSteps {
+    pub fn new(ops: Arc<dyn ShardOps>, runtime: Runtime) -> ServeSteps {
         ServeSteps { ops, runtime, permits: Arc::new(Semaphore::new(STEPS_MAX)) }
     }
 }
@@ -182,7 +182,7 @@ impl Serve for ServeSteps {
             return responder.send(format::encode(&Err::<GroupMembers, _>(OpError::Busy)));
         };
         let ops = self.ops.clone();
-        self.runtime.spawn(async move {
+        self.runtime.background.spawn(async move {
             let handling = handle_request(ops.as_ref(), group, step);
             let members = tokio::time::timeout(STEP_TIMEOUT, handling).await.unwrap_or(Err(OpError::NoAnswer));
             responder.send(format::encode(&members));

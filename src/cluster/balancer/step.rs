@@ -34,6 +34,8 @@ pub(crate) struct LiveNodes {
     pub names: BTreeMap<NodeId, String>,
     /// Whether new replicas must wait, because the limit on concurrent copies is reached.
     pub defers_copies: bool,
+    /// Whether the leader stays where an election has moved it, unless its node may no longer lead.
+    pub waits_for_calm: bool,
 }
 
 impl LiveNodes {
@@ -178,10 +180,14 @@ impl View<'_> {
         if self.desired.leader == Some(self.leader) {
             return None;
         }
+        let may_stay = self.live.may_lead.contains(&self.leader);
+        if may_stay && self.live.waits_for_calm {
+            return None;
+        }
         if let Some(to) = self.first_eligible_leader(self.desired.leader.into_iter()) {
             return Some(to);
         }
-        if self.live.may_lead.contains(&self.leader) {
+        if may_stay {
             return None;
         }
         self.first_eligible_leader(self.members.voters.iter().copied())

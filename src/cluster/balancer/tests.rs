@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
 use super::*;
@@ -15,6 +14,7 @@ use crate::cluster::testing::{
 };
 use crate::interfaces::peers::Service;
 use crate::ledger::model::ids::ShardId;
+use crate::runtime::Runtime;
 
 const REPLACE_AFTER: Duration = Duration::from_secs(16);
 
@@ -71,7 +71,7 @@ impl Cluster {
                 directory.link_up(NodeId(other), 1);
             }
             let ops = Arc::new(FakeOps { me: NodeId(node), groups: cluster.groups.clone() });
-            cluster.net.serve(node, Service::Shard, Arc::new(ServeSteps::new(ops, Handle::current())));
+            cluster.net.serve(node, Service::Shard, Arc::new(ServeSteps::new(ops, Runtime::current())));
             let changed = FakeLocalReport::owning([]);
             let owns = Owns { node, groups: cluster.groups.clone(), changed: changed.clone() };
             let heartbeats = Arc::new(Heartbeats::new(directory, Arc::new(owns), cluster.net.peers_of(node)));

@@ -56,6 +56,10 @@ impl Directory {
         self.problems_of(node).iter().any(|problem| problem.code == codes::DISK_STALLED)
     }
 
+    pub(crate) fn has_lagging_lane(&self, node: NodeId) -> bool {
+        self.problems_of(node).iter().any(|problem| problem.code == codes::LANE_LAGGING)
+    }
+
     /// Whether a node reports a problem that makes it unfit to lead.
     #[must_use]
     pub(crate) fn should_not_lead(&self, node: NodeId) -> bool {

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::FutureExt as _;
-use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 use tracing::debug;
 
@@ -16,6 +15,7 @@ use crate::interfaces::peers::{NodeId, PeerResponder, Serve};
 use crate::interfaces::{Read, ReadError};
 use crate::ledger::model::repeats::InvalidRepeat;
 use crate::ledger::{Applied, Command};
+use crate::runtime::Runtime;
 
 /// Maximum concurrent calls from other nodes. More are rejected as overloaded. Visitors get half.
 const CALLS_MAX: usize = 16_384;
@@ -23,7 +23,7 @@ const CALLS_MAX: usize = 16_384;
 /// Serves [`crate::interfaces::peers::Service::Call`] from this node's users and ledgers.
 pub(crate) struct ServeCalls {
     local: Arc<Local>,
-    runtime: Handle,
+    runtime: Runtime,
     permits: Arc<Semaphore>,
 }
 
@@ -34,9 +34,9 @@ struct Local {
 }
 
 impl ServeCalls {
-    /// Calls run on `runtime`. Neither `users` nor `read` may forward to other nodes.
+    /// Calls run on the apply lane. Neither `users` nor `read` may forward to other nodes.
     #[must_use]
-    pub fn new(users: Arc<dyn Users>, read: Arc<dyn Read>, runtime: Handle) -> ServeCalls {
+    pub fn new(users: Arc<dyn Users>, read: Arc<dyn Read>, runtime: Runtime) -> ServeCalls {
         ServeCalls { local: Arc::new(Local { users, read }), runtime, permits: Arc::new(Semaphore::new(CALLS_MAX)) }
     }
 }
@@ -66,13 +66,10 @@ impl Serve for ServeCalls {
             drop(permit);
         });
         // Spawned tasks start in any order, but a user's acks must keep theirs. The first poll submits the command.
-        if is_answer {
-            let _runtime = self.runtime.enter();
-            if serving.as_mut().now_or_never().is_some() {
-                return;
-            }
+        if is_answer && serving.as_mut().now_or_never().is_some() {
+            return;
         }
-        self.runtime.spawn(serving);
+        self.runtime.apply.spawn(serving);
     }
 }
 

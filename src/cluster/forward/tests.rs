@@ -4,8 +4,6 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use tokio::runtime::Handle;
-
 use super::*;
 use crate::cluster::forward::serve::ServeCalls;
 use crate::cluster::testing::{Net, shard_of, until};
@@ -16,6 +14,7 @@ use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::{DeviceId, EdgeId};
 use crate::ledger::model::reply::{PublishReply, Reply};
 use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::runtime::Runtime;
 
 const SHARDS: u16 = 4;
 
@@ -133,7 +132,7 @@ fn nodes(owner: Option<u64>, timeout_ms: u64) -> (Arc<Net>, Vec<Node>) {
         let owners = Arc::new(FakeOwners { me: NodeId(me), owner: Mutex::default(), changed: watch::Sender::new(0) });
         owners.now(owner);
         let local = FakeOwner::new();
-        net.serve(me, Service::Call, Arc::new(ServeCalls::new(local.clone(), local.shards.clone(), Handle::current())));
+        net.serve(me, Service::Call, Arc::new(ServeCalls::new(local.clone(), local.shards.clone(), Runtime::current())));
         let parts = RouterParts {
             owners: owners.clone(),
             peers: net.peers_of(me),
@@ -271,7 +270,7 @@ async fn full_queue_retries_publish_but_not_ack() {
 #[tokio::test]
 async fn forwarded_ack_is_submitted_before_the_next_message_is_read() {
     let owner = FakeOwner::new();
-    let service = ServeCalls::new(owner.clone(), owner.shards.clone(), Handle::current());
+    let service = ServeCalls::new(owner.clone(), owner.shards.clone(), Runtime::current());
     let ack = Ack::new(EngagementId::parse("e").unwrap(), "w1".parse().unwrap(), 0, None);
     let request = OwnerRequest::Command(Command::Ack { user: user(), by: By::posted(DeviceId::parse("d").unwrap()), ack });
     service.asked(NodeId(2), format::encode(&Call::new(request, Duration::from_secs(5))), PeerResponder::new(drop));
@@ -367,7 +366,7 @@ impl Serve for DelayedResponses {
 async fn only_large_reads_outlast_the_timeout() {
     for (delay, is_in_time) in [(READ_TRANSFER_MAX / 2, true), (READ_TRANSFER_MAX * 2, false)] {
         let (net, nodes) = nodes(Some(2), 5_000);
-        let owner = ServeCalls::new(nodes[1].local.clone(), nodes[1].local.shards.clone(), Handle::current());
+        let owner = ServeCalls::new(nodes[1].local.clone(), nodes[1].local.shards.clone(), Runtime::current());
         net.serve(2, Service::Call, Arc::new(DelayedResponses { owner, delay }));
         let router = &nodes[0].router;
         assert_eq!(router.outcomes(ShardId(0), 0, 10).await.is_ok(), is_in_time);

@@ -143,7 +143,7 @@ async fn serve_admitted(shared: &Arc<LinkState>, admitted: Admitted, address: So
         Role::Joiner => {
             // Use a separate task, so that the handshake slot is freed.
             let call = JoinerCall { shared: Arc::clone(shared), stream, address, _permit: joiner_permit };
-            shared.runtime.spawn(call.run());
+            shared.runtime.consensus.spawn(call.run());
         }
     }
 }

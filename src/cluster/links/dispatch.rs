@@ -33,6 +33,11 @@ impl Services {
     pub fn get(&self, service: Service) -> Option<&Arc<dyn Serve>> {
         self.0[service as usize - 1].get()
     }
+
+    /// Returns the handler for a service number on the wire. Services added in a later version have none.
+    pub(super) fn of_number(&self, service: u8) -> Option<&Arc<dyn Serve>> {
+        self.get(service_of(service)?)
+    }
 }
 
 /// Dispatches one message.
@@ -44,8 +49,7 @@ pub(crate) fn dispatch(link: &Arc<Link>, shared: &LinkState, message: Incoming) 
     let meters = &link.meters.r#in[index_of(lane)];
     meters.bytes.increment(u64::try_from(body.len()).unwrap_or(u64::MAX));
     meters.messages.increment(1);
-    // Services added in a later version have no handler.
-    let serve = service_of(service).and_then(|service| shared.services.get(service));
+    let serve = shared.services.of_number(service);
     match kind {
         Kind::Message if service == introductions::SERVICE => introductions::receive(shared, &body),
         Kind::Message => {

@@ -28,6 +28,9 @@ use crate::interfaces::network::LinkUp;
 use crate::interfaces::peers::{Lane, PeerError, Service};
 use crate::util::clock;
 
+/// How often a reader checks whether a full service has capacity again.
+const FULL_SERVICE_POLL: Duration = Duration::from_millis(5);
+
 /// A link to one peer.
 pub struct Link {
     pub up: LinkUp,
@@ -158,24 +161,20 @@ impl Link {
     }
 
     /// Sends pings. Returns when nothing has been received for `silent_ms`.
+    ///
+    /// The silence is counted in ping intervals. A stall of this node, during which data may be waiting unread, thus
+    /// counts as one interval.
     async fn ping_until_silent(&self, shared: &LinkState) {
         let tuning = &shared.config.tuning;
-        let mut last_ping_ms = clock::monotonic_ms();
-        loop {
+        let mut silent_ms = 0;
+        while silent_ms < tuning.silent_ms {
             let sent_at = u64::try_from(self.age().as_micros()).unwrap_or(u64::MAX);
             self.lanes.push_control(Header::bare(Kind::Ping, sent_at));
             self.meters.show_queues(self.lanes.queued_bytes());
+            let received_before_ms = self.last_received_ms.load(Ordering::Relaxed);
             tokio::time::sleep(Duration::from_millis(tuning.ping_ms)).await;
-            let now_ms = clock::monotonic_ms();
-            // If this process was paused, data may be waiting unread. Do not count the pause against the peer.
-            let overslept = now_ms.saturating_sub(last_ping_ms) > tuning.ping_ms + tuning.silent_ms / 2;
-            if overslept {
-                self.last_received_ms.fetch_max(now_ms, Ordering::Relaxed);
-            }
-            last_ping_ms = now_ms;
-            if now_ms.saturating_sub(self.last_received_ms.load(Ordering::Relaxed)) >= tuning.silent_ms {
-                return;
-            }
+            let is_silent = self.last_received_ms.load(Ordering::Relaxed) == received_before_ms;
+            silent_ms = if is_silent { silent_ms + tuning.ping_ms } else { 0 };
         }
     }
 }
@@ -190,6 +189,9 @@ async fn read(link: Arc<Link>, shared: Arc<LinkState>, reading: Reading) -> Clos
     loop {
         match inbox.next(&link.last_received_ms).await {
             Ok(message) => {
+                while shared.services.of_number(message.service).is_some_and(|serve| serve.is_full(link.up.node)) {
+                    tokio::time::sleep(FULL_SERVICE_POLL).await;
+                }
                 if let Err(close_reason) = dispatch(&link, &shared, message) {
                     return close_reason;
                 }

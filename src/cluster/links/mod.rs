@@ -56,7 +56,6 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::future::join_all;
 use tokio::net::TcpListener;
-use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tracing::error;
@@ -74,6 +73,7 @@ pub(crate) use unformed::Unformed;
 use crate::interfaces::network::{IdentityRejection, LinkUp, LinkWatch, Network};
 use crate::interfaces::peers::{Lane, NodeId, PeerError, Peers, Serve, Service};
 use crate::ledger::model::version::Version;
+use crate::runtime::Runtime;
 use crate::util::clock;
 use admission::Admission;
 use dialing::Dialer;
@@ -87,15 +87,15 @@ pub struct Links {
 }
 
 impl Links {
-    /// Creates an empty set of links whose tasks run on `runtime`.
+    /// Creates an empty set of links whose tasks run on the consensus lane.
     #[must_use]
-    pub fn new(config: LinkConfig, runtime: Handle) -> Arc<Links> {
+    pub fn new(config: LinkConfig, runtime: Runtime) -> Arc<Links> {
         Arc::new(Links { shared: Arc::new(LinkState::new(config, runtime)), accepting: Mutex::new(Vec::new()) })
     }
 
     /// Starts accepting connections.
     pub fn listen(self: &Arc<Self>, listener: std::net::TcpListener) {
-        let _runtime = self.shared.runtime.enter();
+        let _runtime = self.shared.runtime.consensus.enter();
         let listener = match listener.set_nonblocking(true).and_then(|()| TcpListener::from_std(listener)) {
             Ok(listener) => listener,
             Err(error) => {
@@ -103,7 +103,7 @@ impl Links {
                 return;
             }
         };
-        let task = self.shared.runtime.spawn(accepting::accept_all(Arc::clone(&self.shared), listener));
+        let task = self.shared.runtime.consensus.spawn(accepting::accept_all(Arc::clone(&self.shared), listener));
         self.accepting.lock().unwrap_or_else(PoisonError::into_inner).push(task);
     }
 
@@ -235,7 +235,7 @@ impl Network for Links {
         member.address = Some(address);
         shared.admission(|admission| admission.add_member(node));
         let dialer = Dialer { shared: Arc::clone(shared), node, wake: Arc::clone(&member.wake) };
-        let handle = shared.runtime.spawn(dialer.run()).abort_handle();
+        let handle = shared.runtime.consensus.spawn(dialer.run()).abort_handle();
         if let Some(before) = member.dialer.replace(handle) {
             before.abort();
         }

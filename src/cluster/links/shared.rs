@@ -5,7 +5,6 @@ use arc_swap::ArcSwap;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, watch};
 use tracing::{error, warn};
 
@@ -22,6 +21,7 @@ use super::rejection::{LinkRejection, RejectionLog};
 use super::socket::Duplex;
 use crate::interfaces::network::{IdentityRejection, LinkUp, LinkWatch};
 use crate::interfaces::peers::NodeId;
+use crate::runtime::Runtime;
 use crate::util::clock;
 
 type LinkTable = BTreeMap<NodeId, Arc<Link>>;
@@ -29,7 +29,7 @@ type LinkTable = BTreeMap<NodeId, Arc<Link>>;
 /// The state behind [`super::Links`].
 pub struct LinkState {
     pub config: LinkConfig,
-    pub runtime: Handle,
+    pub runtime: Runtime,
     pub services: Services,
     pub rejections: RejectionLog,
     /// Slots for joiners that are waiting for a response.
@@ -57,7 +57,7 @@ enum Registration {
 
 impl LinkState {
     #[must_use]
-    pub fn new(config: LinkConfig, runtime: Handle) -> LinkState {
+    pub fn new(config: LinkConfig, runtime: Runtime) -> LinkState {
         LinkState {
             runtime,
             services: Services::default(),
@@ -221,7 +221,7 @@ impl LinkState {
         loop {
             match self.try_register(&peer) {
                 Registration::Link(link) => {
-                    self.runtime.spawn(Arc::clone(&link).run(Arc::clone(self), stream));
+                    self.runtime.consensus.spawn(Arc::clone(&link).run(Arc::clone(self), stream));
                     introductions::send(self, &peer, source);
                     return Some(link);
                 }

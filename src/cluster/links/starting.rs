@@ -5,7 +5,6 @@ use std::io;
 use std::sync::Arc;
 
 use tokio::net::{TcpListener, TcpStream};
-use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::task::{JoinHandle, JoinSet};
 
@@ -19,6 +18,7 @@ use super::tls::LinkTls;
 use super::unformed::serve_connections;
 use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::EdgeId;
+use crate::runtime::Runtime;
 
 /// A member whose links are not listening yet.
 pub(crate) struct Starting {
@@ -52,14 +52,14 @@ impl Starting {
     ///
     /// # Errors
     /// The listener can't be used.
-    pub fn answer(self, listener: &std::net::TcpListener, runtime: &Handle) -> io::Result<StartupListener> {
+    pub fn answer(self, listener: &std::net::TcpListener, runtime: &Runtime) -> io::Result<StartupListener> {
         let listener = listener.try_clone()?;
         listener.set_nonblocking(true)?;
-        let _runtime = runtime.enter();
+        let _runtime = runtime.consensus.enter();
         let listener = TcpListener::from_std(listener)?;
         let (end, ended) = oneshot::channel::<()>();
         let me = Arc::new(self);
-        let task = runtime.spawn(async move {
+        let task = runtime.consensus.spawn(async move {
             let mut tasks = JoinSet::new();
             let serve = |stream: TcpStream| {
                 let me = Arc::clone(&me);

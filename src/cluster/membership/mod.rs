@@ -15,7 +15,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, watch};
 use tracing::{debug, info, warn};
 
@@ -29,6 +28,7 @@ use super::meta::group::MetaLog;
 use super::meta::{MemberStatus, Settings};
 use crate::interfaces::members::MembershipError;
 use crate::interfaces::peers::{Lane, NodeId, PeerResponder, Peers, Serve, Service};
+use crate::runtime::Runtime;
 use crate::util::clock;
 
 /// Timeout of one attempt.
@@ -59,7 +59,7 @@ pub struct MembershipParts {
     pub directory: Arc<Directory>,
     pub log: Arc<dyn MetaLog>,
     pub peers: Arc<dyn Peers>,
-    pub runtime: Handle,
+    pub runtime: Runtime,
 }
 
 /// Submits membership requests, and handles those of [`Service::Join`] and [`Service::Meta`].
@@ -287,7 +287,7 @@ impl Serve for ServeMembership {
             return;
         };
         let (membership, caller_kind) = (Arc::clone(&self.membership), self.caller_kind);
-        self.membership.parts.runtime.spawn(async move {
+        self.membership.parts.runtime.background.spawn(async move {
             if let Some(body) = membership.handle_request(caller_kind, &body).await {
                 responder.send(body);
             }

@@ -34,7 +34,7 @@ fn cluster(count: u64) -> Cluster {
             directory,
             log: log.clone(),
             peers: net.peers_of(node),
-            runtime: Handle::current(),
+            runtime: Runtime::current(),
         };
         let membership = Membership::new(parts);
         net.serve(node, Service::Join, Arc::new(ServeMembership::join(membership.clone())));
@@ -119,7 +119,7 @@ async fn new_node_finds_the_leader_through_any_member() {
     let log = FakeMetaLog::led_by(0, &cluster.meta);
     log.leader.send_replace(None);
     let peers = cluster.net.peers_of(node.0);
-    let parts = MembershipParts { cluster_id: "c1".to_owned(), directory, log, peers, runtime: Handle::current() };
+    let parts = MembershipParts { cluster_id: "c1".to_owned(), directory, log, peers, runtime: Runtime::current() };
     Membership::new(parts).announce(introduction("n4", 1), settings()).await.unwrap();
     assert_eq!(cluster.meta.state().standing(node), Some(MemberStatus::Ready));
 }
@@ -132,7 +132,7 @@ async fn announcement_is_sent_as_soon_as_a_link_is_up() {
     let log = FakeMetaLog::led_by(0, &cluster.meta);
     log.leader.send_replace(None);
     let peers = cluster.net.peers_of(node.0);
-    let parts = MembershipParts { cluster_id: "c1".to_owned(), directory: directory.clone(), log, peers, runtime: Handle::current() };
+    let parts = MembershipParts { cluster_id: "c1".to_owned(), directory: directory.clone(), log, peers, runtime: Runtime::current() };
     let membership = Membership::new(parts);
     let announcing = tokio::spawn(async move { membership.announce(introduction("n3", 1), settings()).await });
     tokio::time::sleep(Duration::from_millis(20)).await;

@@ -27,7 +27,7 @@ impl LocalMetrics for Silent {
 }
 
 fn serve(net: &Net, node: u64, own: Arc<dyn LocalMetrics>) -> Arc<MetricsService> {
-    let served = Arc::new(MetricsService::new(own, Handle::current()));
+    let served = Arc::new(MetricsService::new(own, Runtime::current()));
     net.serve(node, Service::Figures, served.clone());
     served
 }

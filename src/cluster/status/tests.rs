@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use tokio::runtime::Handle;
-
 use super::*;
 use crate::cluster::balancer::ops::GroupMembers;
 use crate::cluster::directory::heartbeat::{Echo, Heartbeat, NodeReport};
@@ -15,6 +13,7 @@ use crate::cluster::testing::{FakeMetaLog, Net, SHARDS, apply_to, directory, met
 use crate::interfaces::testing::LoneLedger;
 use crate::ledger::model::ids::EdgeId;
 use crate::ledger::model::view::Counts;
+use crate::runtime::Runtime;
 use crate::util::clock;
 
 fn status_of(node: u64, meta: &Arc<Meta>) -> ClusterStatus {
@@ -24,9 +23,9 @@ fn status_of(node: u64, meta: &Arc<Meta>) -> ClusterStatus {
         directory: directory.clone(),
         log: FakeMetaLog::led_by(1, meta),
         peers: peers.clone(),
-        runtime: Handle::current(),
+        runtime: Runtime::current(),
     };
-    let clocks = WallClocks::new(directory.clone(), peers, Handle::current());
+    let clocks = WallClocks::new(directory.clone(), peers, Runtime::current());
     let counts = Counts { users: 5, ..Counts::default() };
     let replica = ShardStatus { shard: ShardId(3), term: 9, applied_index: 77, counts, ..ShardStatus::default() };
     let replicas = LoneLedger { shard_count: SHARDS, status: vec![replica], ..LoneLedger::default() };

@@ -25,7 +25,7 @@ async fn compared(count: u64, others: &[i64]) -> (Arc<WallClocks>, Arc<Directory
     let agreement: &'static Agreement = Box::leak(Box::default());
     clock::simulate(Some(Clocks { start: clock::monotonic(), wall_at_start_ms: 1_790_000_000_000, agreement }));
     let (net, directory) = (Arc::new(Net::default()), directory(1, &meta_of(count)));
-    let clocks = WallClocks::new(Arc::clone(&directory), net.peers_of(1), Handle::current());
+    let clocks = WallClocks::new(Arc::clone(&directory), net.peers_of(1), Runtime::current());
     for (node, ahead) in (2..).zip(others) {
         net.serve(node, Service::Clock, Arc::new(Ahead(*ahead)));
         directory.link_up(NodeId(node), 1);

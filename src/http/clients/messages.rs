@@ -28,6 +28,7 @@ use crate::protocol::post::{self, Post};
 use crate::protocol::rejection::Rejection;
 use crate::protocol::server_message::{AckResponse, ServerMessage, respond_to_request};
 use crate::protocol::token::Access;
+use crate::runtime;
 use crate::session::messages::{DeviceMessage, NewToken, ToOwner};
 use crate::telemetry::names;
 use crate::util::clock;
@@ -58,7 +59,7 @@ async fn handle(request: &HttpRequest, payload: web::Payload, edge: &web::Data<C
     // A token without `iat` gets 1, which is earlier than any sign-out time.
     let poster = Poster { edge: edge.clone(), user: claims.user, device, issued_at: claims.issued_at.max(1), access: claims.access };
     // A task of its own, because the page that sent a beacon does not wait for the response.
-    let posting = tokio::spawn(poster.post_all(messages));
+    let posting = runtime::spawn_here(poster.post_all(messages));
     posting.await.map_err(|_| Problem::new(Code::Internal, "internal server error"))
 }
 
@@ -213,7 +214,7 @@ impl Poster {
                     ClientEvent { user, event: *event, issued_at: self.issued_at, is_visitor: self.access.is_visitor(), reference },
                 );
                 // A task of its own, so that later messages do not wait for the event.
-                PendingResponse::Tracked(tokio::spawn(async move { event.submit(&events).await }))
+                PendingResponse::Tracked(runtime::spawn_here(async move { event.submit(&events).await }))
             }
             ClientMessage::Ping { reference } => PendingResponse::Pong { reference },
             ClientMessage::Hello(_) | ClientMessage::HelloWithUse(..) => PendingResponse::Rejected(Rejection::new(

@@ -20,6 +20,7 @@ use crate::ledger::Command;
 use crate::ledger::audit::AuditEntry;
 use crate::ledger::model::ids::ShardId;
 use crate::protocol::percent;
+use crate::runtime;
 use crate::util::rng::rng;
 
 /// The shard that stores the audit log.
@@ -97,7 +98,7 @@ async fn record(api: &Api, request: &HttpRequest, pattern: &str, rule: AuditRule
     info!(key = entry.key, action, subject = entry.target, request_id, "audited request");
     let users = Arc::clone(&api.users);
     // A separate task finishes the commit even if the caller disconnects.
-    let commit = tokio::spawn(async move {
+    let commit = runtime::spawn_here(async move {
         let result = users.call_shard(AUDIT_SHARD, Command::Audit(Box::new(entry))).await.map(drop);
         if let Err(error) = &result {
             warn!(action, request_id, %error, "cannot commit an audit entry");

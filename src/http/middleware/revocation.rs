@@ -21,6 +21,7 @@ use tracing::debug;
 
 use super::auth::Grant;
 use crate::edge::socket_handle::SocketHandle;
+use crate::runtime;
 
 /// How long the server has to abort a revoked stream before its socket is shut down.
 const ABORT_TIMEOUT: Duration = Duration::from_millis(500);
@@ -61,7 +62,7 @@ impl RevocableBody {
     /// The task ends when the body is dropped.
     fn new(body: BoxBody, grant: Grant, socket: Option<Arc<SocketHandle>>) -> RevocableBody {
         let (sender, revoked) = mpsc::channel(1);
-        tokio::spawn(async move {
+        runtime::spawn_here(async move {
             tokio::select! {
                 biased;
                 () = sender.closed() => {}

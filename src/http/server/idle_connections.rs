@@ -15,6 +15,7 @@ use actix_web::middleware::Next;
 use bytes::Bytes;
 use metrics::counter;
 
+use crate::runtime;
 use crate::telemetry::names;
 use crate::util::clock;
 
@@ -60,7 +61,7 @@ impl IdleConnections {
         self.open_count.update(|count| count + 1);
         if !self.close_excess() && !self.is_checking.replace(true) {
             let connections = Rc::clone(self);
-            actix_rt::spawn(async move {
+            runtime::spawn_local(async move {
                 while !connections.close_excess() {
                     tokio::time::sleep(CHECK_INTERVAL).await;
                 }

@@ -50,6 +50,7 @@ const LABELED_COUNTERS: [(&str, &str, &[&str]); 8] = [
             "previews",
             "publishes",
             "connects_per_second",
+            "overload",
             "messages_per_second",
             "user_queue",
             "connections",

@@ -13,6 +13,7 @@ use crate::ledger::campaign::registry::CampaignFilter;
 use crate::ledger::campaign::{Campaign, CampaignState};
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
+use crate::runtime;
 use crate::util::clock;
 
 /// How long a node reuses its list of the campaigns for visitors.
@@ -58,7 +59,7 @@ impl VisitorCache {
         }
         let list = read_list(Arc::clone(read)).boxed().shared();
         // The task finishes the read even if all of its callers disconnect.
-        tokio::spawn(list.clone());
+        runtime::spawn_here(list.clone());
         *cached = Some((list.clone(), now));
         list
     }

@@ -46,6 +46,7 @@ use crate::ledger::storage::notes::{Note, NoteReply};
 use crate::ledger::{Command, Reply};
 use crate::protocol::api::cursor::Cursor;
 use crate::protocol::api::fields::new_id;
+use crate::runtime;
 use crate::services::outcome_feed::pages::{Feed, FeedError, states};
 use crate::services::outcome_feed::readers::{self, NoteError};
 use crate::telemetry::names;
@@ -535,7 +536,7 @@ impl Hooks {
             for (name, (revision, hook)) in hooks {
                 if !running.contains_key(name) {
                     let (edition, secrets) = (hook.edition, hook.secrets.clone());
-                    let task = tokio::spawn(send::run(Arc::clone(&self), name.clone(), revision, hook));
+                    let task = runtime::spawn_here(send::run(Arc::clone(&self), name.clone(), revision, hook));
                     running.insert(name.clone(), SenderTask { edition, secrets, task });
                 }
             }

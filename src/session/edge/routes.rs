@@ -43,10 +43,10 @@ struct PendingDetach {
 
 impl Routes {
     #[must_use]
-    pub fn new(owners: Arc<dyn Owners>, peers: Arc<dyn Peers>, registry: Arc<Registry>, node: String) -> Routes {
+    pub fn new(owners: Arc<dyn Owners>, peers: Arc<dyn Peers>, registry: Arc<Registry>, node: String, shard_count: u16) -> Routes {
         let (me, limits) = (owners.me(), registry.limits());
         let (started_at, woken, pending_detaches) = (clock::monotonic(), Notify::new(), Mutex::default());
-        Routes { owners, peers, registry, limits, node, schedule: Schedule::default(), me, started_at, woken, pending_detaches }
+        Routes { owners, peers, registry, limits, node, schedule: Schedule::new(shard_count), me, started_at, woken, pending_detaches }
     }
 
     /// Sends a message to an owner. A local owner is called directly on this thread.

@@ -6,6 +6,7 @@
 //! - [`pending`] tracks the requests that await a response.
 //! - `owner_messages` handles messages from the owner.
 //! - `maintenance` handles timeouts and owner changes.
+//! - `priority` ranks the session's attach among those of other sessions.
 //! - `probe` starts the lease of a holder that does not respond to a ping.
 //! - `last_use` remembers when the user last used the device.
 //! - `late_requests` handles requests left over after a merge.
@@ -18,6 +19,7 @@ mod link;
 pub(crate) mod pending;
 mod maintenance;
 mod owner_messages;
+mod priority;
 mod probe;
 
 use metrics::counter;
@@ -41,6 +43,7 @@ use pending::Pending;
 
 pub(crate) use maintenance::ShardObservation;
 pub(crate) use owner_messages::EdgeContext;
+pub(crate) use priority::AttachProgress;
 
 /// The state machine of one connection.
 #[derive(Debug)]
@@ -71,6 +74,8 @@ pub struct Session {
     requested_owner: Option<Owner>,
     /// The last owner that accepted an attach.
     accepting_owner: Option<Owner>,
+    /// The next attach only passes a renewed token to the accepting owner.
+    is_renewal: bool,
     /// Consecutive failed attaches.
     tries: u32,
     /// When the client sent its hello, or slightly later. This can be long before the hello arrived.
@@ -108,8 +113,10 @@ enum Stage {
     AwaitingMerge,
     /// Not attached to a valid owner. Attaches at `retry_at`, or as soon as the owner changes.
     Detached { retry_at: Instant },
-    /// An attach was sent and awaits a response.
-    Attaching { owner: Owner, since: Instant },
+    /// An attach is due, and waits for its turn.
+    Waiting,
+    /// An attach was sent and awaits its commit. The owner may have accepted it early.
+    Attaching { owner: Owner, since: Instant, is_accepted_early: bool },
     /// The owner accepted the attach.
     Attached(Owner),
     /// The client missed a probe, so the owner counts the connection as lost. Attaches when the client sends anything.
@@ -180,6 +187,7 @@ impl Session {
             stage: if visitor.is_some() { Stage::AwaitingMerge } else { Stage::Detached { retry_at: now } },
             requested_owner: None,
             accepting_owner: None,
+            is_renewal: false,
             tries: 0,
             opened_at: now.checked_sub(Duration::from_millis(waited.0)).unwrap_or(now),
             is_ownerless: true,
@@ -225,7 +233,7 @@ impl Session {
     fn owner(&self) -> Option<Owner> {
         match self.stage {
             Stage::Attaching { owner, .. } | Stage::Attached(owner) => Some(owner),
-            Stage::AwaitingMerge | Stage::Detached { .. } | Stage::Suspended | Stage::Ended | Stage::Merged => None,
+            Stage::AwaitingMerge | Stage::Detached { .. } | Stage::Waiting | Stage::Suspended | Stage::Ended | Stage::Merged => None,
         }
     }
 
@@ -253,7 +261,7 @@ impl Session {
     /// welcome it reports the client's current state.
     pub fn attach(&mut self, owner: Owner, now: Instant) -> ToOwner {
         self.attempt += 1;
-        self.stage = Stage::Attaching { owner, since: now };
+        self.stage = Stage::Attaching { owner, since: now, is_accepted_early: false };
         self.requested_owner = Some(owner);
         let attach = Attach {
             // Only a client that reports use has a grace period to give up.
@@ -314,6 +322,7 @@ impl Session {
         }
         (self.tags, self.issued_at) = (tags, issued_at);
         if self.owner().is_some() {
+            self.is_renewal = matches!(self.stage, Stage::Attached(_));
             self.detach(now);
         }
     }

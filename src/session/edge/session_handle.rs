@@ -4,7 +4,7 @@
 //! never calls back into the handle.
 
 use metrics::counter;
-use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicU16, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Instant;
 
@@ -12,13 +12,16 @@ use super::hello::VerifiedHello;
 use super::outbox::Output;
 use super::outbox::{Ending, Outbox, OutboxError};
 use super::routes::Routes;
-use super::session::{ClientRequest, EdgeContext, Session, ShardObservation};
+use super::session::{AttachProgress, ClientRequest, EdgeContext, Session, ShardObservation};
+use super::turn::Turn;
 use crate::interfaces::owners::Owner;
 use crate::ledger::model::command::Departure;
 use crate::ledger::model::ids::{ConnectionId, ShardId};
 use crate::ledger::model::time::Millis;
 use crate::ledger::targeting::tags::Tags;
 use crate::protocol::rejection::Rejection;
+use crate::runtime;
+use crate::runtime::admission::attaches::{AttachEnd, Priority, Ticket};
 use crate::session::messages::{Item, ToEdge, ToOwner};
 use crate::session::owner::edge_sender::{EdgeSender, NotDelivered};
 use crate::telemetry::names;
@@ -32,11 +35,10 @@ pub struct SessionHandle {
     routes: Arc<Routes>,
     outbox: Arc<dyn Outbox>,
     session: Mutex<Session>,
-    /// The session's earliest deadline in the schedule, or `u64::MAX`. This and the flags change only under the
+    /// The session's earliest deadline in the schedule, or `u64::MAX`. This and `turn` change only under the
     /// session's lock.
     scheduled_ms: AtomicU64,
-    has_slot: AtomicBool,
-    waits_for_slot: AtomicBool,
+    turn: Mutex<Turn>,
     /// Used by the task that forwards late requests.
     me: Weak<SessionHandle>,
 }
@@ -53,8 +55,7 @@ impl SessionHandle {
             outbox,
             session,
             scheduled_ms: AtomicU64::new(u64::MAX),
-            has_slot: AtomicBool::new(false),
-            waits_for_slot: AtomicBool::new(false),
+            turn: Mutex::default(),
             me: me.clone(),
         })
     }
@@ -85,6 +86,11 @@ impl SessionHandle {
             None => {}
         }
         self.update_schedule(&session);
+        // An ack moves a waiting session to the front of the queue.
+        if session.attach_progress() == AttachProgress::Waiting {
+            drop(session);
+            self.maintain_now();
+        }
         outcome.refusals
     }
 
@@ -151,9 +157,8 @@ impl SessionHandle {
         let lease_of = |accepted_by: Owner| self.routes.owners.lease_left(self.shard(), accepted_by.term);
         let lease_left = session.accepting_owner().filter(|_| session.is_holding()).map(lease_of).unwrap_or_default();
         let mut output = Output::default();
-        // Until its turn, a session behaves as if the shard had no owner.
-        let owner = owner.filter(|owner| !session.may_queue_to_reattach(*owner) || self.take_slot());
-        let observed = ShardObservation { owner, lease_left, now, limits: &self.routes.limits };
+        let admits = |priority| self.request_turn(priority);
+        let observed = ShardObservation { owner, lease_left, now, limits: &self.routes.limits, admits: &admits };
         if let Some(to_owner) = session.maintain(&observed, &mut output) {
             self.send(&mut session, to_owner, now);
         }
@@ -183,26 +188,37 @@ impl SessionHandle {
         self.scheduled_ms.compare_exchange(due_ms, u64::MAX, Relaxed, Relaxed).is_ok()
     }
 
-    /// Records that the session has left the queue for a re-attach slot.
-    pub(super) fn stop_waiting(&self) {
+    /// Takes the slot that `ticket` has waited for. Returns `false` if the session no longer waits with that ticket.
+    pub(super) fn take_turn(&self, shard: ShardId, ticket: Ticket) -> bool {
         let _session = self.session();
-        self.waits_for_slot.store(false, Relaxed);
+        let mut turn = self.turn();
+        let is_waiting = shard == self.shard() && *turn == Turn::Waiting(ticket);
+        if is_waiting {
+            *turn = Turn::Granted;
+        }
+        is_waiting
     }
 
-    /// Takes a re-attach slot, or else queues for one.
-    fn take_slot(&self) -> bool {
-        let has_slot = self.has_slot.load(Relaxed) || self.routes.schedule.take_slot(self.shard());
-        self.has_slot.store(has_slot, Relaxed);
-        if !has_slot && !self.waits_for_slot.swap(true, Relaxed) {
-            self.routes.schedule.wait_for_slot(self.shard(), self.connection);
+    fn request_turn(&self, priority: Priority) -> bool {
+        let has_slot = self.turn().request(&mut self.routes.schedule.attach_slots(self.shard()), self.connection, priority);
+        if !has_slot {
+            self.routes.wake();
         }
         has_slot
     }
 
-    fn release_slot(&self) {
-        if self.has_slot.swap(false, Relaxed) {
-            self.routes.schedule.release_slot(self.shard());
-        }
+    /// Leaves the queue or returns the slot, if the session no longer needs them.
+    fn update_turn(&self, progress: AttachProgress) {
+        let mut turn = self.turn();
+        let end = match (*turn, progress) {
+            (Turn::None, _)
+            | (Turn::Waiting(_) | Turn::Granted, AttachProgress::Waiting)
+            | (Turn::InFlight(_), AttachProgress::InFlight) => return,
+            (Turn::InFlight(sent_at), AttachProgress::Accepted) => AttachEnd::Accepted { sent_at },
+            (Turn::InFlight(_), AttachProgress::Failed) => AttachEnd::Failed,
+            _ => AttachEnd::Cancelled,
+        };
+        turn.end(&mut self.routes.schedule.attach_slots(self.shard()), end);
     }
 
     fn send(self: &Arc<Self>, session: &mut Session, (owner, message): (Owner, ToOwner), now: Instant) {
@@ -224,7 +240,7 @@ impl SessionHandle {
         let mut output = Output::default();
         session.take(items, &EdgeContext { node: &self.routes.node, limits: &self.routes.limits, now }, &mut output);
         if session.has_followed_merge() && session.is_detached() {
-            self.release_slot();
+            self.update_turn(AttachProgress::None);
             self.shard.store(self.routes.owners.shard_of(session.user()).0, Relaxed);
         }
         if session.has_late() {
@@ -237,7 +253,7 @@ impl SessionHandle {
     /// owner may have forwarded some already, which is harmless because they are idempotent.
     fn forward_late(&self) {
         let (Some(me), Some(users)) = (self.me.upgrade(), self.routes.registry.cluster_users()) else { return };
-        tokio::spawn(async move {
+        runtime::spawn_here(async move {
             let mut done = None;
             loop {
                 let next = me.session().next_late(done, clock::monotonic(), &me.routes.limits);
@@ -278,9 +294,7 @@ impl SessionHandle {
 
     /// Updates the schedule after a change. A postponed deadline stays in it, and is renewed when it fires.
     fn update_schedule(&self, session: &Session) {
-        if !session.is_attaching() {
-            self.release_slot();
-        }
+        self.update_turn(session.attach_progress());
         let due_ms = session.due(&self.routes.limits).map_or(u64::MAX, |due| self.routes.ms(due));
         if due_ms < self.scheduled_ms.load(Relaxed) {
             self.scheduled_ms.store(due_ms, Relaxed);
@@ -293,6 +307,10 @@ impl SessionHandle {
 
     fn session(&self) -> MutexGuard<'_, Session> {
         self.session.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn turn(&self) -> MutexGuard<'_, Turn> {
+        self.turn.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -2,6 +2,7 @@
 //! owners change and handles their timeouts.
 
 use dashmap::DashMap;
+use metrics::gauge;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 use tokio::sync::watch;
@@ -15,7 +16,9 @@ use crate::interfaces::owners::Owner;
 use crate::ledger::model::command::Departure;
 use crate::ledger::model::ids::{ConnectionId, ShardId};
 use crate::ledger::model::time::Millis;
+use crate::runtime::admission::attaches::AttachEnd;
 use crate::session::messages::{ToEdge, ToOwner};
+use crate::telemetry::names;
 use crate::util::clock;
 
 /// Maximum and minimum interval between maintenance passes.
@@ -35,8 +38,8 @@ pub struct Sessions {
 impl Sessions {
     /// Creates an empty table. The caller must run [`Sessions::run_maintenance`].
     #[must_use]
-    pub fn new(routes: Routes, shard_count: u16) -> Arc<Sessions> {
-        let last_owners = Mutex::new(vec![None; usize::from(shard_count)]);
+    pub fn new(routes: Routes) -> Arc<Sessions> {
+        let last_owners = Mutex::new(routes.schedule.shards().map(|_| None).collect());
         Arc::new(Sessions { routes: Arc::new(routes), handles: DashMap::new(), last_owners })
     }
 
@@ -79,8 +82,7 @@ impl Sessions {
         self.get(connection).is_some_and(|handle| handle.is_holding())
     }
 
-    /// Runs maintenance until the table is dropped. Spawn once per node, on a runtime with timers that does not serve
-    /// connections.
+    /// Runs maintenance until the table is dropped. Spawn once per node.
     pub(crate) async fn run_maintenance(sessions: Weak<Sessions>) {
         let Some(mut changed) = sessions.upgrade().map(|sessions| sessions.routes.owners.changed()) else { return };
         loop {
@@ -97,13 +99,13 @@ impl Sessions {
         }
     }
 
-    /// Processes the sessions whose owner changed or whose deadline passed. Returns the delay until the next pass.
+    /// Processes the sessions whose owner changed, whose deadline passed or whose turn has come. Returns the delay until
+    /// the next pass.
     pub(crate) async fn maintain_once(&self) -> Duration {
         let (schedule, now_ms) = (&self.routes.schedule, self.routes.ms(clock::monotonic()));
         let (owners, has_changed) = self.poll_owners();
-        let mut due: Vec<_> = schedule.take_waiting().into_iter().filter_map(|id| self.get(id)).collect();
-        due.iter().for_each(|handle| handle.stop_waiting());
-        due.extend(schedule.take_due(now_ms).into_iter().filter_map(|(ms, id)| self.get(id).filter(|handle| handle.take_deadline(ms))));
+        let mut due: Vec<_> =
+            schedule.take_due(now_ms).into_iter().filter_map(|(ms, id)| self.get(id).filter(|handle| handle.take_deadline(ms))).collect();
         if has_changed.contains(&true) {
             due.extend(self.handles.iter().filter(|handle| has_changed[usize::from(handle.shard().0)]).map(|handle| Arc::clone(&handle)));
         }
@@ -112,7 +114,30 @@ impl Sessions {
             tokio::task::yield_now().await;
         }
         self.routes.send_queued_detaches();
-        Duration::from_millis(schedule.next_ms().saturating_sub(now_ms)).min(MAINTENANCE_INTERVAL_MAX)
+        for shard in schedule.shards() {
+            self.start_turns(shard).await;
+        }
+        let waiting_count = schedule.waiting_count();
+        gauge!(names::ATTACHES_WAITING).set(waiting_count as f64);
+        let next_ms = if waiting_count > 0 { now_ms } else { schedule.next_ms() };
+        Duration::from_millis(next_ms.saturating_sub(now_ms)).min(MAINTENANCE_INTERVAL_MAX)
+    }
+
+    /// Gives a shard's free slots to the sessions that wait to attach.
+    async fn start_turns(&self, shard: ShardId) {
+        let slots = || self.routes.schedule.attach_slots(shard);
+        // Sessions that arrive meanwhile wait for the next pass, so that this one ends.
+        let waiting_count = slots().waiting_count();
+        for started_count in 1..=waiting_count {
+            let Some((ticket, connection)) = slots().take_for_next() else { return };
+            match self.get(connection).filter(|handle| handle.take_turn(shard, ticket)) {
+                Some(handle) => handle.maintain_now(),
+                None => slots().release(AttachEnd::Cancelled),
+            }
+            if started_count.is_multiple_of(SESSIONS_PER_YIELD) {
+                tokio::task::yield_now().await;
+            }
+        }
     }
 
     /// Returns a clone, so that the caller does not hold the table's lock.

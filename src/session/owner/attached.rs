@@ -29,6 +29,8 @@ pub(crate) struct AttachedConnection {
     pub is_attached: bool,
     /// The `iat` of this attach's token in seconds since the epoch, or 0 if absent.
     issued_at: u64,
+    /// This attach replaces one with an older token.
+    is_renewal: bool,
     /// The visibility that the device last reported.
     pub visibility: Visibility,
     /// A `Visible` command is in flight.
@@ -56,6 +58,7 @@ impl AttachedConnection {
             has_left: false,
             is_attached: false,
             issued_at: attach.issued_at,
+            is_renewal: false,
             visibility: attach.visibility,
             has_visibility_in_flight: false,
             used_at_ms: use_time_ms(idle),
@@ -174,6 +177,7 @@ impl AttachedConnections {
                 // A re-attach keeps the device's position in both orders.
                 (attached.connect_order, attached.visible_order) = (self.all[index].connect_order, self.all[index].visible_order);
                 attached.used_at_ms = self.all[index].used_at_ms;
+                attached.is_renewal = attached.issued_at != self.all[index].issued_at;
                 std::mem::replace(&mut self.all[index], attached).leave();
             }
             None => {
@@ -222,6 +226,11 @@ impl AttachedConnections {
     pub fn of_other_devices(&self, connection: ConnectionId) -> impl Iterator<Item = ConnectionId> {
         let device = self.get(connection).map(|attached| &attached.device);
         self.all.iter().filter(move |other| other.is_attached && Some(&other.device) != device).map(|other| other.connection)
+    }
+
+    /// Whether the latest attach of any connection renews its token.
+    pub fn has_renewal(&self) -> bool {
+        self.all.iter().any(|attached| attached.is_renewal)
     }
 
     /// Returns the connections of links.

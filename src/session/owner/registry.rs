@@ -29,6 +29,7 @@ use crate::ledger::model::effect::Effect;
 use crate::ledger::model::engagement::{Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::{Applied, Command, Reply};
+use crate::runtime;
 use crate::session::limits::Limits;
 use crate::session::messages::{DeviceMessage, Item, ToOwner};
 use crate::telemetry::names;
@@ -349,7 +350,7 @@ impl Registry {
             let (user, registry, shared) = (user.clone(), self.me.clone(), Arc::clone(&self.shared));
             actor_thread.start(Box::new(move || {
                 let actor = User::new(user, mailbox, registry, shared);
-                actix_rt::spawn(Context::with_receiver(receiver).into_future(actor));
+                runtime::spawn_local(Context::with_receiver(receiver).into_future(actor));
             }));
         }
         Ok(())

@@ -164,9 +164,12 @@ impl User {
     /// Proposes a command of the user's only connection. Every page view causes several, so they may wait in the
     /// shard's queue, and share a log entry with those of other users.
     fn propose_connection_change(&mut self, command: Command, reply_to: ReplyTo) {
-        // A command in flight could create a delivery, which the preview would miss.
-        let quiet = if self.non_quiet_results_left == 0 { self.shared.propose.preview_quiet(&command) } else { None };
         let is_reattach = matches!(reply_to, ReplyTo::Attach { response: AttachResponse::Resumed, .. });
+        // Unless a re-attach renews a token, other connections on its edge may be waiting for its slot.
+        let is_awaited = is_reattach && !self.attached.has_renewal();
+        // A command in flight could create a delivery, which the preview would miss.
+        let may_be_quiet = !is_awaited && self.non_quiet_results_left == 0;
+        let quiet = if may_be_quiet { self.shared.propose.preview_quiet(&command) } else { None };
 
         if let Some((window, at)) = quiet {
             let hello = if let ReplyTo::Attach { attempt, response: AttachResponse::Welcome } = reply_to { Some(attempt) } else { None };

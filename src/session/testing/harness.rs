@@ -192,7 +192,7 @@ impl TestNode {
     pub fn with(ledger: Arc<FakeLedger>, limits: Limits) -> TestNode {
         let (owners, peers) = (FakeOwners::new(), Arc::<FakePeers>::default());
         let registry = registry(ledger.clone(), owners.clone(), limits);
-        let sessions = Sessions::new(Routes::new(owners.clone(), peers.clone(), registry.clone(), "n1".to_owned()), 1);
+        let sessions = Sessions::new(Routes::new(owners.clone(), peers.clone(), registry.clone(), "n1".to_owned(), 1));
         actix_rt::spawn(Sessions::run_maintenance(Arc::downgrade(&sessions)));
         let service = SessionService::new(registry.clone(), sessions.clone(), peers.clone(), owners.clone());
         TestNode { ledger, owners, peers, registry, sessions, service }

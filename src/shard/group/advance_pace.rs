@@ -5,11 +5,12 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use super::in_flight::Timing;
-use super::sweep_rate::{FastestCommit, SweepRate};
 use crate::ledger::model::time::Millis;
+use crate::runtime::admission::fastest::Fastest;
+use crate::runtime::admission::overload::Overload;
+use crate::runtime::admission::sweep_rate::{ADDED_DELAY_MAX, SweepRate};
 use crate::util::clock;
 use crate::util::in_flight::{InProgress, InProgressGuard};
-use crate::util::overload::Overload;
 
 /// The pause after an `Advance` that was not applied.
 const FAILURE_PAUSE: Duration = Duration::from_millis(100);
@@ -59,7 +60,7 @@ pub(crate) struct AdvancePace {
     not_before: Instant,
     /// Since when a due `Advance` has been waiting for other work.
     yielding_since: Option<Instant>,
-    fastest_commit: FastestCommit,
+    fastest_commit: Fastest,
 }
 
 impl AdvancePace {
@@ -70,7 +71,7 @@ impl AdvancePace {
             sweep_step_at: None,
             not_before: clock::monotonic(),
             yielding_since: None,
-            fastest_commit: FastestCommit::default(),
+            fastest_commit: Fastest::default(),
         }
     }
 
@@ -83,13 +84,16 @@ impl AdvancePace {
         self.not_before.saturating_duration_since(clock::monotonic())
     }
 
-    /// Records an applied entry.
-    pub fn record_commit(&mut self, Timing { proposed_at, waiting_since }: Timing) {
-        let delay_max = self.fastest_commit.record(clock::monotonic().saturating_duration_since(proposed_at));
+    /// Records an applied entry. Returns the delay that load has added to its commit.
+    pub fn record_commit(&mut self, Timing { proposed_at, waiting_since }: Timing) -> Duration {
+        let took = clock::monotonic().saturating_duration_since(proposed_at);
+        let explained = self.fastest_commit.record(took);
         if let Some(since) = waiting_since {
+            let delay_max = explained + ADDED_DELAY_MAX;
             self.node.sweep_rate().record_command(since, delay_max);
             self.node.overload.record(clock::monotonic().saturating_duration_since(since + delay_max));
         }
+        took.saturating_sub(explained)
     }
 
     /// Returns whether a due `Advance` may be proposed now, or should wait for the node's other work.
@@ -129,7 +133,7 @@ impl AdvancePace {
         }
     }
 
-    /// Backs off, because a leader without a quorum rejects writes immediately, possibly for a long time.
+    /// Backs off, because a leader that has long been without a quorum rejects writes immediately.
     pub fn fail(&mut self) {
         self.in_flight = None;
         self.not_before = clock::monotonic() + FAILURE_PAUSE;

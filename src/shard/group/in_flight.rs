@@ -1,10 +1,14 @@
 //! Tracks entries that are proposed but not yet applied. Each command's result is delivered exactly once, in order.
+//!
+//! openraft rejects entries while no quorum has recently acknowledged the leader. That is usually over in a moment, and
+//! failing their commands would make every affected connection attach again. Such entries are *parked* and submitted
+//! again instead.
 
 use std::collections::VecDeque;
 use std::time::Instant;
 
 use metrics::{Counter, Histogram, counter, histogram};
-use openraft::errors::ClientWriteError;
+use openraft::errors::{ClientWriteError, ForwardReason};
 use tokio::sync::oneshot;
 
 use crate::interfaces::{Done, ProposeError};
@@ -12,7 +16,7 @@ use crate::ledger::Applied;
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::version::Version;
-use crate::shard::types::{Replies, WriteReceiver, WriteResult, group_name};
+use crate::shard::types::{Data, Replies, WriteReceiver, WriteResult, group_name};
 use crate::telemetry::names;
 use crate::util::clock;
 
@@ -49,12 +53,32 @@ pub(crate) enum OwnResult {
 /// One shard's in-flight entries, oldest first.
 pub(crate) struct InFlight {
     entries: VecDeque<Entry>,
+    /// The number of parked entries, which are the oldest.
+    parked_count: usize,
     commit_seconds: Histogram,
     entry_commands: Histogram,
     applied: Counter,
 }
 
+/// Why an entry was not, or may not have been, applied.
+#[derive(Clone, Copy)]
+pub(crate) enum EntryError {
+    /// Not appended, because the leader's lease has expired.
+    NoQuorum,
+    Failed(ProposeError),
+}
+
+impl From<EntryError> for ProposeError {
+    fn from(error: EntryError) -> ProposeError {
+        match error {
+            EntryError::NoQuorum => ProposeError::Unavailable,
+            EntryError::Failed(error) => error,
+        }
+    }
+}
+
 struct Entry {
+    data: Data,
     result: WriteReceiver,
     waiters: Vec<Waiter>,
     timing: Timing,
@@ -72,17 +96,18 @@ impl InFlight {
     pub fn new(shard: ShardId) -> InFlight {
         InFlight {
             entries: VecDeque::new(),
+            parked_count: 0,
             commit_seconds: histogram!(names::COMMIT_SECONDS, "shard" => group_name(shard)),
             entry_commands: histogram!(names::ENTRY_COMMANDS),
             applied: proposals("applied"),
         }
     }
 
-    pub fn push(&mut self, result: WriteReceiver, waiters: Vec<Waiter>, due_at: Option<Instant>) {
+    pub fn push(&mut self, data: Data, result: WriteReceiver, waiters: Vec<Waiter>, due_at: Option<Instant>) {
         self.entry_commands.record(waiters.len() as f64);
         let proposed_at = clock::monotonic();
         let timing = Timing { proposed_at, waiting_since: due_at.map(|due_at| due_at.min(proposed_at)) };
-        self.entries.push_back(Entry { result, waiters, timing });
+        self.entries.push_back(Entry { data, result, waiters, timing });
     }
 
     pub fn oldest_timing(&self) -> Option<Timing> {
@@ -93,17 +118,38 @@ impl InFlight {
         self.entries.len()
     }
 
-    /// Waits for the result of the oldest entry, or forever if there is none. Cancel safe.
-    pub async fn result(&mut self) -> Result<Replies, ProposeError> {
-        match self.entries.front_mut() {
+    /// Waits for the result of the oldest entry that is not parked, or forever if there is none. Cancel safe.
+    pub async fn result(&mut self) -> Result<Replies, EntryError> {
+        match self.entries.get_mut(self.parked_count) {
             Some(oldest) => classify((&mut oldest.result).await.ok()),
             None => std::future::pending().await,
         }
     }
 
-    /// Delivers the oldest entry's results in command order as the iterator advances. Handle each note before taking
+    /// Parks the entry whose result has just arrived.
+    pub fn park(&mut self) {
+        self.parked_count += 1;
+    }
+
+    pub fn has_parked(&self) -> bool {
+        self.parked_count > 0
+    }
+
+    /// Whether there are entries, and openraft has rejected all of them. Only then can they be submitted again in order.
+    pub fn are_all_parked(&self) -> bool {
+        self.has_parked() && self.parked_count == self.entries.len()
+    }
+
+    /// Returns the parked entries, each with the place for the result of its next submission.
+    pub fn unpark(&mut self) -> impl Iterator<Item = (Data, &mut WriteReceiver)> {
+        let count = std::mem::take(&mut self.parked_count);
+        self.entries.iter_mut().take(count).map(|entry| (entry.data.clone(), &mut entry.result))
+    }
+
+    /// Delivers the oldest entry's results in command order as the iterator advances. Handle each item before taking
     /// the next.
     pub fn finish(&mut self, result: Result<Replies, ProposeError>) -> impl Iterator<Item = OwnResult> + use<> {
+        self.parked_count = self.parked_count.saturating_sub(1);
         let waiters = self.entries.pop_front().map(|entry| self.record_metrics(entry, &result)).unwrap_or_default();
         let error = result.as_ref().err().copied();
         let mut applied = match result {
@@ -141,12 +187,13 @@ fn proposals(result: &'static str) -> Counter {
 }
 
 /// Only `ForwardToLeader` proves that the entry was not appended. After any other error, it may still be applied.
-fn classify(result: Option<WriteResult>) -> Result<Replies, ProposeError> {
+fn classify(result: Option<WriteResult>) -> Result<Replies, EntryError> {
     match result {
         Some(Ok(response)) => Ok(response.data),
-        Some(Err(ClientWriteError::ForwardToLeader(_))) => Err(ProposeError::Unavailable),
-        Some(Err(_)) | None if mutant!(UnknownCountsAsRefused) => Err(ProposeError::Unavailable),
-        Some(Err(_)) | None => Err(ProposeError::Unknown),
+        Some(Err(ClientWriteError::ForwardToLeader(forward))) if forward.reason == ForwardReason::LeaseExpired => Err(EntryError::NoQuorum),
+        Some(Err(ClientWriteError::ForwardToLeader(_))) => Err(EntryError::Failed(ProposeError::Unavailable)),
+        Some(Err(_)) | None if mutant!(UnknownCountsAsRefused) => Err(EntryError::Failed(ProposeError::Unavailable)),
+        Some(Err(_)) | None => Err(EntryError::Failed(ProposeError::Unknown)),
     }
 }
 

@@ -14,9 +14,9 @@ use crate::interfaces::peers::NodeId;
 use crate::shard::config::Tuning;
 use crate::shard::log::raft_log::LogShared;
 use crate::shard::machine::{MachineShared, Raft};
+use crate::shard::raft_runtime;
 use crate::shard::replication::in_transit::Sending;
 use crate::shard::replication::rejoin_guard::RejoinGuard;
-use crate::shard::runtime;
 use crate::shard::snapshot::store::SnapshotStore;
 use crate::shard::types::group_name;
 use crate::util::blocking;
@@ -58,7 +58,7 @@ impl Maintenance {
         let mut last_snapshot = clock::monotonic() + stagger;
         let mut replay_max = REPLAY_MAX;
         loop {
-            runtime::pause(Duration::from_millis(self.tuning.maintenance_interval_ms)).await;
+            raft_runtime::pause(Duration::from_millis(self.tuning.maintenance_interval_ms)).await;
             if self.has_failed() || self.is_log_stuck().await {
                 self.is_failed.store(true, Ordering::Release);
                 return;

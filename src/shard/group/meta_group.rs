@@ -37,7 +37,7 @@ impl MetaGroup {
         let (leading_sender, leading) = watch::channel(None);
         let (applied_sender, applied) = watch::channel(core.machine.applied_index());
         let progress = core.machine.watch_applied();
-        let follower = tokio::spawn(follow(elected, progress, leading_sender, applied_sender));
+        let follower = common.runtime.apply.spawn(follow(elected, progress, leading_sender, applied_sender));
         let abort = follower.abort_handle();
         core.run(follower);
         let permits = Semaphore::new(PROPOSALS_MAX);

@@ -14,7 +14,6 @@ pub(super) mod maintenance;
 mod truncate;
 pub(super) mod proposer;
 pub(super) mod advance_pace;
-mod sweep_rate;
 pub(super) mod queue;
 pub(super) mod commit_clock;
 pub(super) mod in_flight;

@@ -16,7 +16,7 @@ use tracing::{debug, info, warn};
 
 use super::advance_pace::{AdvancePace, NodeAdvances, Workload};
 use super::hold::Hold;
-use super::in_flight::{InFlight, OwnResult, Waiter};
+use super::in_flight::{EntryError, InFlight, OwnResult, Waiter};
 use super::queue::{Queue, Queued};
 use crate::interfaces::peers::Peers;
 use crate::interfaces::{EffectSink, ProposeError};
@@ -32,8 +32,9 @@ use crate::ledger::{Command, Ledger};
 use crate::shard::config::Tuning;
 use crate::shard::log::raft_log::LogShared;
 use crate::shard::machine::{MachineShared, Raft};
+use crate::shard::replication::members::quorum_age_ms;
 use crate::shard::state::ledger_cell::LedgerCell;
-use crate::shard::types::{Batch, CommittedLeader, Data, Replies, TypeConfig, WriteResult};
+use crate::shard::types::{Batch, CommittedLeader, Data, Replies, TypeConfig, WriteReceiver, WriteResult};
 use crate::util::backoff;
 use crate::util::clock::{self, Stamper};
 use crate::util::rng::rng;
@@ -42,6 +43,8 @@ use crate::util::throttle::LogThrottle;
 /// A newly elected leader may reject writes for a few ms.
 const TAKEOVER_RETRY_FIRST: Duration = Duration::from_millis(2);
 const TAKEOVER_RETRY_MAX: Duration = Duration::from_millis(250);
+/// How often parked entries are submitted again.
+const PARKED_RETRY: Duration = Duration::from_millis(5);
 /// Range of the random initial outcome number of a new shard. It is small because a cursor contains one number per
 /// shard. Restored shards start far above it.
 const OUTCOMES_BEHIND: std::ops::Range<u64> = 1 << 14..1 << 21;
@@ -77,6 +80,20 @@ pub(crate) struct ProposerParts {
     pub advances: NodeAdvances,
     /// Requests to pause proposing.
     pub holds: mpsc::Receiver<Hold>,
+}
+
+impl ProposerParts {
+    /// Passes an entry to openraft, and returns the receiver of its result.
+    async fn submit(&self, term: u64, data: Data) -> WriteReceiver {
+        let (responder, result) = ProgressResponder::<TypeConfig, WriteResult>::complete_only();
+        // Bind the write to this term, so that it cannot enter a later term ahead of that term's takeover.
+        let write = self.raft.write(data).with_leader(CommittedLeader::new(term)).responder(responder);
+        if let Err(error) = write.await {
+            // The responder was dropped, which fails the in-flight entry.
+            debug!(shard = self.shard.0, %error, "the group has stopped");
+        }
+        result
+    }
 }
 
 /// A period in which this node owns the shard.
@@ -143,7 +160,7 @@ enum Stage {
 }
 
 enum Event {
-    Finished(Result<Replies, ProposeError>),
+    Finished(Result<Replies, EntryError>),
     Leading(Option<u64>),
     /// There may be something to propose.
     Ready,
@@ -190,9 +207,10 @@ impl Proposer {
             self.propose_queued().await;
             self.notify_if_held();
             match self.next_event(&mut stop).await {
-                Event::Finished(result) => self.finish(result),
+                Event::Finished(result) => self.on_result(result),
                 Event::Leading(term) => self.on_leadership_change(term),
                 Event::Ready => {}
+                Event::Slept if self.in_flight.are_all_parked() => self.submit_parked().await,
                 Event::Slept => self.take_over_if_elected().await,
                 Event::Hold(hold) => self.holding = Some(hold),
                 Event::Released => self.holding = None,
@@ -201,10 +219,11 @@ impl Proposer {
         }
         self.give_up_ownership();
         self.stage = Stage::Following;
+        self.reject_parked();
         self.parts.queue.close();
         while self.in_flight.len() > 0 {
             let result = self.in_flight.result().await;
-            self.finish(result);
+            self.on_result(result);
         }
     }
 
@@ -233,10 +252,11 @@ impl Proposer {
         }
     }
 
-    /// The time until the next takeover attempt or ledger timer.
+    /// The time until the next takeover attempt, retry of parked entries or ledger timer.
     fn time_until_next_action(&mut self) -> Option<Duration> {
         match self.stage {
             Stage::Elected { failures, .. } => Some(takeover_delay(failures)),
+            Stage::Serving { .. } if self.in_flight.are_all_parked() => Some(PARKED_RETRY),
             Stage::Serving { .. } if self.has_capacity() && !self.pace.is_in_flight() => {
                 let due = self.parts.ledger.next_due()?;
                 let pause = self.pace.pause_left();
@@ -251,7 +271,7 @@ impl Proposer {
     fn has_capacity(&self) -> bool {
         let Tuning { entries_in_flight_max, entry_commands_max, entry_bytes_max, .. } = self.parts.tuning;
         let may_follow = || self.in_flight.len() < entries_in_flight_max && self.parts.queue.fills(entry_commands_max, entry_bytes_max);
-        self.holding.is_none() && (self.in_flight.len() == 0 || may_follow())
+        self.holding.is_none() && !self.in_flight.has_parked() && (self.in_flight.len() == 0 || may_follow())
     }
 
     /// Notifies the requester of a hold once nothing is in flight.
@@ -283,6 +303,7 @@ impl Proposer {
             Some(term) => Stage::Elected { term, failures: 0 },
             None => Stage::Following,
         };
+        self.reject_parked();
     }
 
     async fn take_over_if_elected(&mut self) {
@@ -418,8 +439,7 @@ impl Proposer {
         let upgrade = self.upgrade_for(&waiting);
         // An import fills the queue by design, so its own delay does not indicate overload.
         let is_awaited = |command: &Command| command.user().is_some() && !matches!(command, Command::Identify { .. });
-        let due_at =
-            waiting.iter().filter(|queued| is_awaited(&queued.command)).map(|queued| queued.deadline.unwrap_or(queued.queued_at)).min();
+        let due_at = waiting.iter().filter(|queued| is_awaited(&queued.command)).map(|queued| queued.due_at).min();
         let advance_count = if advance.is_some() { self.pace.start(self.workload(&waiting)) } else { 0 };
         let count = waiting.len() + advance_count + [renews, upgrade.is_some()].into_iter().map(usize::from).sum::<usize>();
         // Allocate exactly: the log keeps this vector, and most entries have few commands.
@@ -465,7 +485,8 @@ impl Proposer {
     /// Whether an earlier owner that is unaware of this one may still welcome hellos from its outdated ledger. Its last
     /// acknowledgement by a quorum precedes this node's election.
     fn may_predecessor_welcome(&self) -> bool {
-        let is_recent = |leadership: Leadership| clock::monotonic_ms() <= leadership.proposed_ms + self.parts.tuning.early_welcome_ms();
+        let early_welcome = Millis::from(self.parts.tuning.timeouts().early_welcome());
+        let is_recent = |leadership: Leadership| clock::monotonic_ms() <= leadership.proposed_ms + early_welcome.0;
         self.is_replicated() && self.parts.serving.borrow().is_none_or(is_recent)
     }
 
@@ -516,14 +537,36 @@ impl Proposer {
         if mutant!(AnswerBeforeCommit) || mutant!(OfferWithoutCommit) {
             self.apply_uncommitted(&batch, &mut waiters);
         }
-        let (responder, result) = ProgressResponder::<TypeConfig, WriteResult>::complete_only();
-        // Bind the write to this term, so that it cannot enter a later term ahead of that term's takeover.
-        let write = self.parts.raft.write(Data::of(batch)).with_leader(CommittedLeader::new(term)).responder(responder);
-        if let Err(error) = write.await {
-            // The responder was dropped, which fails the in-flight entry.
-            debug!(shard = self.parts.shard.0, %error, "the group has stopped");
+        let data = Data::of(batch);
+        let result = self.parts.submit(term, data.clone()).await;
+        self.in_flight.push(data, result, waiters, due_at);
+    }
+
+    async fn submit_parked(&mut self) {
+        let Stage::Serving { term } = self.stage else { unreachable!("only an owner has parked entries") };
+        for (data, result) in self.in_flight.unpark() {
+            *result = self.parts.submit(term, data).await;
         }
-        self.in_flight.push(result, waiters, due_at);
+    }
+
+    fn on_result(&mut self, result: Result<Replies, EntryError>) {
+        if matches!(result, Err(EntryError::NoQuorum)) && self.may_wait_for_quorum() {
+            return self.in_flight.park();
+        }
+        // The parked entries are older than this one, so they must not be applied after it.
+        self.reject_parked();
+        self.finish(result.map_err(ProposeError::from));
+    }
+
+    fn may_wait_for_quorum(&self) -> bool {
+        let quorum_age = quorum_age_ms(&self.parts.raft.metrics().borrow_watched()).map(Duration::from_millis);
+        matches!(self.stage, Stage::Serving { .. }) && quorum_age.is_some_and(|age| age < self.parts.tuning.quorum_wait())
+    }
+
+    fn reject_parked(&mut self) {
+        while self.in_flight.has_parked() {
+            self.finish(Err(ProposeError::Unavailable));
+        }
     }
 
     /// A deliberate bug for mutation tests: treats the entry as already committed.
@@ -541,7 +584,8 @@ impl Proposer {
 
     fn finish(&mut self, result: Result<Replies, ProposeError>) {
         if let Some(timing) = self.in_flight.oldest_timing().filter(|_| result.is_ok()) {
-            self.pace.record_commit(timing);
+            let added_delay = self.pace.record_commit(timing);
+            self.parts.queue.linger(added_delay);
         }
         for own_result in self.in_flight.finish(result) {
             match (own_result, self.stage) {

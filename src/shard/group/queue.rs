@@ -1,13 +1,17 @@
 //! A shard's command queue, limited by count and by size. When it is full, commands are rejected immediately. For
-//! visitors' commands, half of each limit applies.
+//! visitors' commands, half of each limit applies. Work in progress may exceed its limits by a quarter, so that a flood
+//! of publishes or imports rejects no ack.
 //!
 //! A command may wait for a tick of the node's [`CommitClock`]. Quiet commands, which no client waits for, always wait
 //! for a later deadline. The first command that is due takes the others along, so the order never changes.
+//!
+//! Most of a commit's cost is per entry. When load slows the commits, the queue therefore *lingers* between two entries,
+//! so that they grow with the load.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::mem;
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tokio::sync::{Notify, oneshot};
 
@@ -20,6 +24,13 @@ use crate::shard::types::command_bytes;
 use crate::util::clock;
 use crate::util::in_flight::InProgress;
 
+/// The queue lingers for this multiple of the delay that load added to the last commit, up to the limit.
+const LINGER_FACTOR: u32 = 3;
+const LINGER_MAX: Duration = Duration::from_millis(12);
+/// It lingers only if this many commands arrived during that commit. A caller that waits for each result is thus never
+/// slowed, nor is one that sends a batch at a time.
+const LINGER_COMMANDS_MIN: usize = 2;
+
 /// A command and its completion callback.
 pub struct Queued {
     pub command: Command,
@@ -27,6 +38,8 @@ pub struct Queued {
     pub queued_at: Instant,
     /// The end of the command's delay, if it has one.
     pub deadline: Option<Instant>,
+    /// When the command no longer waits on purpose. Any further delay comes from load.
+    pub due_at: Instant,
     bytes: u64,
 }
 
@@ -51,6 +64,8 @@ struct Waiting {
     bytes: u64,
     /// The earliest deadline of the queued commands. `None` if one of them may not wait.
     held_until: Option<Instant>,
+    /// Until this time, all commands wait unless they are enough for an entry.
+    lingers_until: Option<Instant>,
     /// Readers waiting for an `Advance`.
     readers: Vec<oneshot::Sender<()>>,
     is_closed: bool,
@@ -101,15 +116,21 @@ impl Queue {
 
     /// Ends the wait of all queued commands.
     pub fn release(&self) {
-        if self.waiting().held_until.take().is_some() {
+        let mut waiting = self.waiting();
+        if waiting.held_until.take().max(waiting.lingers_until.take()).is_some() {
             self.ready.notify_one();
         }
     }
 
     fn push_until(&self, command: Command, done: Done, deadline: Option<Instant>) {
         let bytes = command_bytes(&command);
-        let (commands_max, bytes_max) =
-            if command.is_from_visitor() { (self.commands_max / 2, self.bytes_max / 2) } else { (self.commands_max, self.bytes_max) };
+        let (mut commands_max, mut bytes_max) = (self.commands_max, self.bytes_max);
+        if command.is_from_visitor() {
+            (commands_max, bytes_max) = (commands_max / 2, bytes_max / 2);
+        }
+        if is_work_in_progress(&command) {
+            (commands_max, bytes_max) = (commands_max + commands_max / 4, bytes_max + bytes_max / 4);
+        }
         let mut waiting = self.waiting();
         let is_full = waiting.commands.len() >= commands_max || waiting.bytes.saturating_add(bytes) > bytes_max;
         // An empty queue accepts an oversized command, which could otherwise never be sent.
@@ -120,16 +141,30 @@ impl Queue {
         }
         let was_empty = waiting.commands.is_empty();
         waiting.bytes += bytes;
-        waiting.commands.push_back(Queued { command, done, queued_at: clock::monotonic(), deadline, bytes });
-        let is_enough = waiting.commands.len() >= self.flush_threshold.0 || waiting.bytes >= self.flush_threshold.1;
+        let queued_at = clock::monotonic();
+        waiting.commands.push_back(Queued { command, done, queued_at, deadline, due_at: deadline.unwrap_or(queued_at), bytes });
+        let is_enough = self.is_enough(&waiting);
+        let ends_lingering = is_enough && waiting.lingers_until.take().is_some();
         let deadline = deadline.filter(|_| !is_enough);
         let is_earliest = was_empty || deadline < waiting.held_until;
         if is_earliest {
             waiting.held_until = deadline;
         }
         drop(waiting);
-        if is_earliest {
+        if is_earliest || ends_lingering {
             self.ready.notify_one();
+        }
+    }
+
+    fn is_enough(&self, waiting: &Waiting) -> bool {
+        waiting.commands.len() >= self.flush_threshold.0 || waiting.bytes >= self.flush_threshold.1
+    }
+
+    /// Delays the next entry after a commit to which load has added `added_delay`.
+    pub(crate) fn linger(&self, added_delay: Duration) {
+        let mut waiting = self.waiting();
+        if !added_delay.is_zero() && waiting.commands.len() >= LINGER_COMMANDS_MIN && !self.is_enough(&waiting) {
+            waiting.lingers_until = Some(clock::monotonic() + (added_delay * LINGER_FACTOR).min(LINGER_MAX));
         }
     }
 
@@ -137,7 +172,7 @@ impl Queue {
     /// for another reason includes the delayed commands.
     pub(crate) fn held_until(&self) -> Option<Instant> {
         let waiting = self.waiting();
-        waiting.held_until.filter(|_| !waiting.commands.is_empty())
+        waiting.held_until.max(waiting.lingers_until).filter(|_| !waiting.commands.is_empty())
     }
 
     /// Requests an `Advance`. The receiver completes when it is applied, and gets an error if it fails.
@@ -173,7 +208,10 @@ impl Queue {
             }
             count += 1;
         }
-        let taken: Vec<Queued> = waiting.commands.drain(..count).collect();
+        let mut taken: Vec<Queued> = waiting.commands.drain(..count).collect();
+        if let Some(until) = waiting.lingers_until.take() {
+            taken.iter_mut().for_each(|queued| queued.due_at = queued.due_at.max(until));
+        }
         waiting.bytes -= taken.iter().map(|queued| queued.bytes).sum::<u64>();
         taken
     }
@@ -215,13 +253,24 @@ impl Queue {
     }
 }
 
+/// Whether a command concerns a delivery that a device has on its screen.
+fn is_work_in_progress(command: &Command) -> bool {
+    match command {
+        Command::Ack { .. } | Command::Dismiss { .. } | Command::DismissWithData { .. } => true,
+        Command::Attach { attach, .. } | Command::AttachWithUse { attach, .. } => !attach.open.is_empty() || !attach.acks.is_empty(),
+        _ => false,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering};
 
     use super::*;
+    use crate::ledger::model::command::By;
     use crate::ledger::model::engagement::{Engagement, Payload};
     use crate::ledger::model::ids::{DeviceId, EngagementId, UserId};
+    use crate::session::testing::fakes;
 
     fn queue_with(tuning: &Tuning) -> Queue {
         Queue::new(tuning, Arc::new(CommitClock::new(tuning)))
@@ -261,6 +310,34 @@ mod tests {
             (0..5).for_each(|_| queue.push(request.clone(), counting(&Arc::default())));
             assert_eq!(queue.len(), expected_len);
         }
+    }
+
+    #[test]
+    fn queue_that_is_full_of_publishes_accepts_acks() {
+        let queue = queue_with(&Tuning { queue_commands_max: 8, ..Tuning::default() });
+        let (user, engagement) = (fakes::user("ann"), Engagement::new(fakes::engagement("nps"), Payload("1".into())));
+        let publish = Command::Publish { user: user.clone(), engagement: Arc::new(engagement) };
+        let ack = Command::Ack { user, by: By::posted(fakes::device("phone")), ack: fakes::ack("nps") };
+        for (command, expected_len) in [(publish, 8), (ack, 10)] {
+            (0..20).for_each(|_| queue.push(command.clone(), counting(&Arc::default())));
+            assert_eq!(queue.len(), expected_len);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn queue_lingers_only_under_load_and_until_it_has_enough() {
+        let held_for = |count: usize, added_ms: u64, later_count: usize| {
+            let queue = queue_with(&Tuning::default());
+            (0..count).for_each(|_| queue.push(forget("u"), counting(&Arc::default())));
+            queue.linger(Duration::from_millis(added_ms));
+            (0..later_count).for_each(|_| queue.push(forget("u"), counting(&Arc::default())));
+            queue.held_until().map(|until| until - clock::monotonic())
+        };
+        assert_eq!(held_for(2, 1, 5), Some(Duration::from_millis(3)));
+        assert_eq!(held_for(2, 500, 0), Some(LINGER_MAX));
+        assert_eq!(held_for(10, 0, 0), None, "a slow disk or network is no load");
+        assert_eq!(held_for(0, 5, 10), None, "the caller waits for each batch");
+        assert_eq!(held_for(2, 5, Tuning::default().user_in_flight_max), None);
     }
 
     #[test]

@@ -20,6 +20,7 @@ use super::maintenance::Maintenance;
 use crate::interfaces::EffectSink;
 use crate::interfaces::peers::{NodeId, Peers};
 use crate::ledger::model::ids::ShardId;
+use crate::runtime::Runtime;
 use crate::shard::config::{ShardsConfig, Tuning};
 use crate::shard::erasure::Erasures;
 use crate::shard::error::ShardError;
@@ -28,11 +29,12 @@ use crate::shard::log::committer::Request;
 use crate::shard::log::raft_log::{GroupLog, LogDisk, LogShared};
 use crate::shard::log::recovery::{Recovery, is_behind};
 use crate::shard::machine::{Machine, MachineShared, Raft};
+use crate::shard::raft_runtime;
 use crate::shard::replication::endpoint::GroupEndpoint;
 use crate::shard::replication::in_transit::Sending;
 use crate::shard::replication::network::Network;
 use crate::shard::replication::rejoin_guard::{LeftAt, RejoinGuard};
-use crate::shard::runtime;
+use crate::shard::replication::silence::Silence;
 use crate::shard::snapshot::store::SnapshotStore;
 use crate::shard::state::content::Content;
 use crate::shard::state::ledger_cell::LedgerCell;
@@ -45,6 +47,7 @@ use crate::util::throttle::LogThrottle;
 /// Configuration and resources shared by all groups of a node.
 pub struct Common {
     pub config: ShardsConfig,
+    pub runtime: Runtime,
     pub raft: Arc<Config>,
     pub me: NodeId,
     /// Initialize empty groups with this node as their only member.
@@ -114,6 +117,7 @@ pub struct RaftGroup {
     /// The number of appends and snapshots that leaders have sent to this replica, including heartbeats.
     pub leader_messages: Arc<AtomicU64>,
     pub(super) snapshot_turns: Arc<Semaphore>,
+    runtime: Runtime,
     is_failed: Arc<AtomicBool>,
     running: Mutex<Option<Running>>,
 }
@@ -133,10 +137,8 @@ pub(crate) fn raft_config(tuning: &Tuning) -> Result<Arc<Config>, ShardError> {
         election_timeout_min: tuning.election_min_ms,
         election_timeout_max: tuning.election_max_ms,
         enable_pre_vote: Some(true),
-        // A leader without a quorum sends nothing in every second interval, so that the followers that it still reaches
-        // can elect another. That also delays its recovery, so this is openraft's minimum plus a margin for late
-        // timers.
-        quorum_loss_probe_interval: Some(2 * tuning.election_max_ms + tuning.heartbeat_ms),
+        // `replication::silence` does this instead, because openraft's rule would force an election after a short stall.
+        quorum_loss_probe_interval: None,
         enable_leader_restore: Some(false),
         // A replica gets one append per round trip, so this limits how fast it catches up on small entries. The log
         // reader limits an append's size.
@@ -152,7 +154,7 @@ pub(crate) fn raft_config(tuning: &Tuning) -> Result<Arc<Config>, ShardError> {
         ..Config::default()
     };
     // The interval delays an election by less than half a heartbeat. Heartbeats go out every third tick.
-    runtime::align_ticks(Duration::from_millis(tuning.heartbeat_ms * 13 / 32));
+    raft_runtime::align_ticks(Duration::from_millis(tuning.heartbeat_ms * 13 / 32));
     config.validate().map(Arc::new).map_err(|error| ShardError::Config(error.to_string()))
 }
 
@@ -176,13 +178,15 @@ impl RaftGroup {
             disk.committer.send(request).await.map_err(|_| ShardError::Stopped)?;
         }
         let log_shared = log.shared();
-        let (machine, shared) = Machine::new(id, snapshots.clone(), restored, content);
+        let (machine, shared) = Machine::new(id, snapshots.clone(), restored, content, common.runtime.clone());
         let sending = Sending::default();
+        let timeouts = common.config.tuning.timeouts();
         let network = Network {
             group: id,
             peers: common.peers.clone(),
             log: log_shared.clone(),
-            heartbeat: Duration::from_millis(common.config.tuning.heartbeat_ms),
+            timeouts,
+            silence: Arc::new(Silence::new(timeouts, common.runtime.consensus.lag().clone())),
             sending: sending.clone(),
             unsynced: Arc::default(),
             metrics: Arc::default(),
@@ -196,7 +200,7 @@ impl RaftGroup {
         // A wiped replica must not lead until it has applied the change that added it again.
         raft.runtime_config().elect(guard.left_at().is_none());
         // Subscribe before the group runs, so that no election is missed.
-        let (leader_watch, leading) = watch_leadership(id, &raft);
+        let (leader_watch, leading) = watch_leadership(id, &raft, &common.runtime);
         let group = RaftGroup {
             id,
             me: common.me,
@@ -211,6 +215,7 @@ impl RaftGroup {
             network,
             leader_messages: Arc::default(),
             snapshot_turns: common.snapshot_turns.clone(),
+            runtime: common.runtime.clone(),
             is_failed: Arc::default(),
             running: Mutex::new(Some(Running { maintenance: None, leader_watch })),
         };
@@ -219,7 +224,9 @@ impl RaftGroup {
 
     /// Starts the group. It counts as failed if its companion task `companion` exits.
     pub fn run(&self, companion: JoinHandle<()>) {
+        let consensus = self.runtime.consensus.enter();
         self.raft.run();
+        drop(consensus);
         let maintenance = Maintenance {
             raft: self.raft.clone(),
             machine: self.machine.clone(),
@@ -233,7 +240,7 @@ impl RaftGroup {
             is_failed: self.is_failed.clone(),
         };
         if let Some(running) = &mut *self.running.lock().expect("lock poisoned") {
-            running.maintenance = Some(tokio::spawn(maintenance.run()));
+            running.maintenance = Some(self.runtime.background.spawn(maintenance.run()));
         }
     }
 
@@ -331,11 +338,11 @@ impl RaftGroup {
 
 /// Watches the term in which this node leads, if any. `Raft::on_leader_change` would wake a task several times per
 /// entry, because it watches all metrics.
-fn watch_leadership(id: ShardId, raft: &Raft) -> (JoinHandle<()>, watch::Receiver<Option<u64>>) {
+fn watch_leadership(id: ShardId, raft: &Raft, runtime: &Runtime) -> (JoinHandle<()>, watch::Receiver<Option<u64>>) {
     let (sender, leading) = watch::channel(None);
     let elections = counter!(names::SHARD_ELECTIONS_TOTAL, "shard" => group_name(id));
     let mut metrics = raft.server_metrics();
-    let handle = tokio::spawn(async move {
+    let handle = runtime.consensus.spawn(async move {
         loop {
             let term = {
                 let server = metrics.borrow_and_update();

@@ -102,7 +102,7 @@ impl Group {
         });
         let (stop, stopped) = oneshot::channel();
         let (done, proposer_done) = oneshot::channel();
-        core.run(tokio::spawn(async move {
+        core.run(common.runtime.apply.spawn(async move {
             proposer.run(stopped).await;
             // The receiver is gone if the group was dropped without being stopped.
             done.send(()).ok();

@@ -1,77 +1,68 @@
 //! Fast failover when the leader's process is known to have exited.
 //!
-//! One replica starts an election immediately instead of waiting for the election timeout. The others vote as in a
-//! leadership transfer, ignoring the old leader's lease. A false report costs an election but never safety.
+//! The remaining voters compare their logs, and the one that can win starts an election immediately instead of waiting
+//! for the election timeout. The others vote as in a leadership transfer, ignoring the old leader's lease. The group
+//! thus needs one term, however slow the machines are. A false report costs an election but never safety.
 
-use std::time::Duration;
-
+use futures_util::future::join_all;
 use openraft::async_runtime::watch::WatchReceiver;
-use openraft::raft::TransferLeaderRequest;
+use openraft::raft::{TransferLeaderRequest, VoteRequest, VoteResponse};
 use tracing::{debug, info};
 
 use super::raft_group::RaftGroup;
-use crate::interfaces::peers::NodeId;
-use crate::shard::types::{Vote, group_name};
+use crate::interfaces::peers::{Lane, NodeId};
+use crate::ledger::model::ids::ShardId;
+use crate::shard::replication::wire::{self, Kind, WireVoteRequest};
+use crate::shard::types::{LogId, TypeConfig, Vote, group_name};
+
+/// A remaining voter and the end of its log.
+#[derive(Clone, Copy)]
+struct Survivor {
+    rank: usize,
+    last_log: Option<LogId>,
+}
 
 impl RaftGroup {
-    /// Starts an election in each of this node's turns until the group has a new leader.
+    /// Starts an election if `ended` was the leader and no better voter does. If that election has no winner, the
+    /// ordinary timeout follows.
     pub(crate) async fn run_succession(&self, ended: NodeId) {
-        let Some((rank, count)) = self.succession_rank(ended) else { return };
-        // An election takes less than one turn, unless a disk is slow.
-        let turn = Duration::from_millis(self.tuning.heartbeat_ms / 2);
-        let mut now = 0;
-        for at in turns(rank, count) {
-            tokio::time::sleep(turn * (at - now)).await;
-            now = at;
-            let (vote, leader) = self.with_metrics(|metrics| (metrics.vote, metrics.current_leader));
-            let is_led = leader.is_some_and(|leader| leader != ended.0);
-            if is_led {
-                return;
-            }
-            // Otherwise this node has voted for another candidate.
-            if leader.is_some() || vote.leader_id.voted_for == self.me.0 {
-                self.start_election(vote, ended).await;
-                // An election needs two syncs in a row. If they outlast the election timeout, further turns would only
-                // interrupt the ordinary election.
-                let wait = self.raft.wait(Some(Duration::from_millis(self.tuning.election_min_ms / 2)));
-                if wait.metrics(|metrics| metrics.vote != vote, "vote synced").await.is_err() {
-                    return;
-                }
-            }
+        let (vote, leader) = self.with_metrics(|metrics| (metrics.vote, metrics.current_leader));
+        if leader != Some(ended.0) || self.guard.left_at().is_some() {
+            return;
+        }
+        let voters = self.with_metrics(|metrics| metrics.membership_config.membership().voter_ids().map(NodeId).collect());
+        let ranked = ranked_voters(voters, ended, self.id);
+        let Some(own_rank) = ranked.iter().position(|voter| *voter == self.me) else { return };
+
+        let others = ranked.iter().enumerate().filter(|(rank, _)| *rank != own_rank);
+        let responses = join_all(others.map(|(rank, voter)| self.survivor(*voter, rank, vote))).await;
+        let others: Vec<Survivor> = responses.into_iter().flatten().collect();
+        let Some(turn) = turn_of(Survivor { rank: own_rank, last_log: self.last_log() }, &others) else { return };
+
+        // A better voter may not have noticed the exit.
+        tokio::time::sleep(self.tuning.timeouts().succession_turn() * turn).await;
+        if self.with_metrics(|metrics| metrics.vote) == vote {
+            self.start_election(vote, ended).await;
         }
     }
 
-    /// Returns this node's rank among the remaining voters, and their count. Returns `None` if this node may not lead
-    /// or `ended` was not the leader. Ranks rotate by group, to spread the leaders across nodes.
-    fn succession_rank(&self, ended: NodeId) -> Option<(u32, u32)> {
-        if self.guard.left_at().is_some() {
-            return None;
-        }
-        let mut left: Vec<u64> = self.with_metrics(|metrics| {
-            let is_led_by_it = metrics.current_leader == Some(ended.0);
-            let voters = metrics.membership_config.membership().voter_ids();
-            if is_led_by_it { voters.filter(|voter| *voter != ended.0).collect() } else { Vec::new() }
-        });
-        left.sort_unstable();
-        left.dedup();
-        let index = left.iter().position(|voter| *voter == self.me.0)?;
-        let first = usize::from(self.id.0) % left.len();
-        let rank = (index + left.len() - first) % left.len();
-        Some((u32::try_from(rank).ok()?, u32::try_from(left.len()).ok()?))
+    /// Asks a voter for the end of its log, which the response to a pre-vote contains. A pre-vote changes no state.
+    async fn survivor(&self, voter: NodeId, rank: usize, vote: Vote) -> Option<Survivor> {
+        let request = VoteRequest::<TypeConfig>::new(Vote::new(vote.leader_id.term + 1, self.me.0), self.last_log());
+        let body = wire::encode_request(self.id, Kind::PreVote, &WireVoteRequest::from(request));
+        let timeout = self.tuning.timeouts().succession_turn();
+        let response: VoteResponse<TypeConfig> = self.network.ask(voter, Lane::Raft, body, timeout).await.ok()?;
+        Some(Survivor { rank, last_log: response.last_log_id })
+    }
+
+    fn last_log(&self) -> Option<LogId> {
+        self.raft.data_metrics().borrow_watched().last_log
     }
 
     async fn start_election(&self, vote: Vote, ended: NodeId) {
         let shard = group_name(self.id);
         info!(shard, ended = ended.0, "leader process exited; starting an election");
-        if !vote.committed {
-            // This node was already a candidate, and its voters no longer honour the old leader's lease.
-            if let Err(error) = self.raft.trigger().elect(false).await {
-                debug!(shard, %error, "the group has stopped");
-            }
-            return;
-        }
-        let last_log = self.raft.data_metrics().borrow_watched().last_log;
-        match self.raft.handle_transfer_leader(TransferLeaderRequest::new(vote, self.me.0, last_log)).await {
+        match self.raft.handle_transfer_leader(TransferLeaderRequest::new(vote, self.me.0, self.last_log())).await {
             Ok(Ok(())) => {}
             // Another candidate was faster, or the disk is slow. A normal election follows.
             Ok(Err(error)) => debug!(shard, %error, "early election not started"),
@@ -80,24 +71,46 @@ impl RaftGroup {
     }
 }
 
-/// Returns the turns in which a voter starts an election. Voters go in rank order, for two passes. All but the very
-/// first get two consecutive turns, because the previous candidate has used up a term and may have lost with a shorter
-/// log.
-fn turns(rank: u32, count: u32) -> Vec<u32> {
-    let mut turns = vec![(2 * rank).saturating_sub(1), 2 * rank, 2 * (count + rank), 2 * (count + rank) + 1];
-    turns.dedup();
-    turns
+/// Orders the remaining voters. The order rotates by group, to spread the leaders across nodes.
+fn ranked_voters(mut voters: Vec<NodeId>, ended: NodeId, group: ShardId) -> Vec<NodeId> {
+    voters.retain(|voter| *voter != ended);
+    voters.sort_unstable();
+    voters.dedup();
+    let first = usize::from(group.0).checked_rem(voters.len()).unwrap_or(0);
+    voters.rotate_left(first);
+    voters
+}
+
+/// Returns how many voters go before this one, or `None` if another has a longer log and would not vote for it.
+fn turn_of(own: Survivor, others: &[Survivor]) -> Option<u32> {
+    if others.iter().any(|other| other.last_log > own.last_log) {
+        return None;
+    }
+    let before = others.iter().filter(|other| other.last_log == own.last_log && other.rank < own.rank);
+    u32::try_from(before.count()).ok()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::shard::types::CommittedLeader;
+
+    fn survivor(rank: usize, index: u64) -> Survivor {
+        Survivor { rank, last_log: Some(LogId::new(CommittedLeader::new(1), index)) }
+    }
 
     #[test]
-    fn voters_never_share_a_turn() {
-        assert_eq!([turns(0, 2), turns(1, 2)], [vec![0, 4, 5], vec![1, 2, 6, 7]]);
-        let mut all: Vec<u32> = (0..4).flat_map(|rank| turns(rank, 4)).collect();
-        all.sort_unstable();
-        assert!(all.windows(2).all(|two| two[0] < two[1]), "{all:?}");
+    fn longest_log_goes_first_and_rank_breaks_ties() {
+        assert_eq!(turn_of(survivor(1, 8), &[survivor(0, 7)]), Some(0));
+        assert_eq!(turn_of(survivor(0, 7), &[survivor(1, 8)]), None);
+        assert_eq!(turn_of(survivor(0, 7), &[survivor(1, 7)]), Some(0));
+        assert_eq!(turn_of(survivor(3, 7), &[survivor(0, 6), survivor(1, 7), survivor(2, 7)]), Some(2));
+        assert_eq!(turn_of(survivor(2, 7), &[]), Some(0), "a voter that does not respond is skipped");
+    }
+
+    #[test]
+    fn ranks_rotate_by_group() {
+        let ranked = |group| ranked_voters([3, 1, 2].map(NodeId).to_vec(), NodeId(2), ShardId(group));
+        assert_eq!([ranked(0), ranked(1)], [[NodeId(1), NodeId(3)], [NodeId(3), NodeId(1)]]);
     }
 }

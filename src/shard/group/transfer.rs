@@ -75,7 +75,7 @@ impl RaftGroup {
         let name = self.with_metrics(|metrics| metrics.membership_config.membership().get_node(&to.0).map(|node| node.name.clone()));
         self.raft.trigger().transfer_leader(to.0).await.map_err(|error| ChangeError::Failed(error.to_string()))?;
         // A caller that gave up during a slow election would name a second successor, and split the vote.
-        let wait = self.raft.wait(Some(self.network.sync_timeout()));
+        let wait = self.raft.wait(Some(self.network.timeouts.response()));
         match wait.metrics(|metrics| metrics.current_term > term && metrics.current_leader.is_some(), "transfer").await {
             Ok(metrics) if metrics.current_leader == Some(to.0) => {
                 let took_ms = clock::monotonic().saturating_duration_since(started).as_millis() as u64;

@@ -23,6 +23,7 @@ use super::disk_thread::DiskThread;
 use super::raft_log::LogShared;
 use super::store::{Change, Durability, LogStore, Mark, Write};
 use crate::ledger::model::ids::ShardId;
+use crate::runtime;
 use crate::shard::error::ShardError;
 use crate::shard::types::{Entry, LogId, TypeConfig, Vote};
 use crate::telemetry::names;
@@ -98,7 +99,8 @@ pub struct Committer {
 pub struct CommitterThread(JoinHandle<Option<()>>);
 
 impl Committer {
-    /// Syncs once and starts the thread. The initial sync raises the sync count above any value that other nodes have
+    /// Syncs once, and starts the thread and a task on the caller's lane.
+    /// The initial sync raises the sync count above any value that other nodes have
     /// seen, unless the disk was rolled back.
     pub fn start(store: Arc<dyn LogStore>) -> Result<(Committer, CommitterThread), ShardError> {
         let (requests, receiver) = mpsc::channel(QUEUE_MAX);
@@ -117,7 +119,7 @@ impl Committer {
             rewrite: None,
             failure: None,
         };
-        Ok((committer, CommitterThread(tokio::spawn(worker.run(DiskThread::start()?)))))
+        Ok((committer, CommitterThread(runtime::spawn_here(worker.run(DiskThread::start()?)))))
     }
 
     /// The number of completed syncs over the lifetime of the log.

@@ -1,6 +1,7 @@
 //! The traffic between the replicas of one group.
 //!
 //! - Messages (start here): `network` sends, an `endpoint` receives, and `wire` defines the encoding.
+//! - Failure detection: `silence` keeps a node's own stall from causing an election, and quiets a leader without a quorum.
 //! - Batching: `postpone` delays messages that no commit is waiting for. Every follower gets each entry immediately,
 //!   even if the quorum does not need it, so that a stalled follower delays no commit and the third copy does not lag.
 //! - Catching up: `backlog` keeps old entries out of the way of live traffic, and `chunk_size` adapts to the link.
@@ -16,6 +17,7 @@ pub(crate) mod members;
 pub(super) mod unsynced;
 pub(super) mod lost_entries;
 pub(super) mod rejoin_guard;
+pub(super) mod silence;
 pub(super) mod endpoint;
 pub(super) mod snapshot_sender;
 pub(super) mod snapshot_receiver;

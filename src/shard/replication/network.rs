@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures_util::Stream;
+use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::stream_append_sequential;
@@ -21,6 +22,7 @@ use super::backlog::Backlog;
 use super::in_transit::Sending;
 use super::lost_entries::{GroupMetrics, LossDetector};
 use super::postpone::postponed;
+use super::silence::Silence;
 use super::snapshot_sender::SnapshotSender;
 use super::unsynced::UnsyncedAppends;
 use super::wire::{self, GroupRejection, Kind, WireAppendResponse, WireVoteRequest};
@@ -28,18 +30,13 @@ use crate::interfaces::peers::{Lane, NodeId, PeerError, Peers, Service};
 use crate::ledger::model::ids::ShardId;
 use crate::shard::log::raft_log::LogShared;
 use crate::shard::snapshot::data::SnapshotData;
+use crate::shard::timeouts::Timeouts;
 use crate::shard::types::{META_GROUP, Node, TypeConfig, Vote, group_name};
 use crate::util::clock;
 use crate::util::throttle::LogThrottle;
 
 /// Pause before retrying an unreachable node. It can be short, because checking for a link is cheap.
 const BACKOFF: Duration = Duration::from_millis(50);
-/// Timeout of a heartbeat, in heartbeat intervals. A late response still renews the leader's lease, but the next
-/// heartbeat waits for it.
-const HEARTBEAT_TIMEOUT_FACTOR: u32 = 3;
-/// Timeout of a request that waits for the peer's disk, in heartbeat intervals. openraft accepts late responses, and a
-/// repeated request would wait for the same disk.
-const SYNC_TIMEOUT_FACTOR: u32 = 30;
 /// Additional time for a chunk of a backlog, which waits for all other traffic on its link. A retry would only add to
 /// that traffic, and a broken link fails the request immediately.
 const BACKLOG_TIMEOUT: Duration = Duration::from_secs(30);
@@ -53,7 +50,8 @@ pub struct Network {
     pub group: ShardId,
     pub peers: Arc<dyn Peers>,
     pub log: Arc<LogShared>,
-    pub heartbeat: Duration,
+    pub(crate) timeouts: Timeouts,
+    pub(crate) silence: Arc<Silence>,
     /// Shared with the group's maintenance task.
     pub sending: Sending,
     pub unsynced: Arc<UnsyncedAppends>,
@@ -88,6 +86,14 @@ struct TooFarBehind;
 #[error("the previous election is still being decided")]
 struct ElectionPending;
 
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+#[error("this node was stalled, and waits for its leader's next message")]
+struct OwnStall;
+
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+#[error("this leader has no quorum, and pauses so that another can be elected")]
+struct NoQuorum;
+
 impl RaftNetworkFactory<TypeConfig> for Network {
     type Network = Client;
 
@@ -108,12 +114,16 @@ impl Network {
     /// openraft's election timer runs during the sync. On a slow disk it has expired by now, and each election would
     /// be replaced by the next before its votes are counted.
     pub(crate) fn awaits_election_result(&self) -> bool {
-        self.log.has_synced_vote_within(self.heartbeat)
+        self.log.has_synced_vote_within(self.timeouts.heartbeat)
     }
 
-    /// The time to wait for a step that needs another node's disk.
-    pub(crate) fn sync_timeout(&self) -> Duration {
-        self.heartbeat * SYNC_TIMEOUT_FACTOR
+    /// Fails while this leader must send nothing, so that its followers can elect another.
+    fn check_may_send(&self) -> Result<(), RPCError<TypeConfig>> {
+        let metrics = self.metrics.get().expect("invariant: the metrics are set before the group runs");
+        if self.silence.is_leader_quiet(&metrics.borrow_watched()) {
+            return Err(RPCError::Unreachable(Unreachable::new(&NoQuorum)));
+        }
+        Ok(())
     }
 
     /// Sends a request to the group's replica on another node and decodes the response.
@@ -148,7 +158,7 @@ impl Client {
         let committed = network.log.committed();
         let has_uncommitted = network.log.last() > committed;
         let lane = if network.group == META_GROUP { Lane::Raft } else { self.backlog.prepare(append, committed) };
-        let timeout = network.sync_timeout() + if lane == Lane::Raft { Duration::ZERO } else { BACKLOG_TIMEOUT };
+        let timeout = network.timeouts.response() + if lane == Lane::Raft { Duration::ZERO } else { BACKLOG_TIMEOUT };
         let started = clock::monotonic();
         network.unsynced.record_request(self.target);
         let response = network.ask(self.target, lane, wire::encode_request(network.group, Kind::Append, append), timeout).await?;
@@ -179,16 +189,18 @@ impl RaftNetworkV2<TypeConfig> for Client {
     async fn append_entries(
         &mut self,
         mut rpc: AppendEntriesRequest<TypeConfig>,
-        option: RPCOption,
+        _option: RPCOption,
     ) -> Result<AppendResult<TypeConfig>, RPCError<TypeConfig>> {
+        self.network.check_may_send()?;
         let response: WireAppendResponse = if rpc.entries.is_empty() {
-            self.send_request(Kind::Append, &rpc, option.hard_ttl() * HEARTBEAT_TIMEOUT_FACTOR).await?
+            self.send_request(Kind::Append, &rpc, self.network.timeouts.response()).await?
         } else if self.network.sending.is_given_up(self.target) {
             return Err(RPCError::Unreachable(Unreachable::new(&TooFarBehind)));
         } else {
             self.send_entries(&mut rpc).await?
         };
         let result = response.into_result(&rpc).map_err(AskError::from)?;
+        self.network.silence.record_contact(self.network.silence.now());
         self.losses.check(&*self.network.peers, self.target, rpc.vote, &result)?;
         Ok(result)
     }
@@ -201,6 +213,9 @@ impl RaftNetworkV2<TypeConfig> for Client {
         if !self.network.peers.may_reach(self.target) {
             return Box::pin(std::future::ready(Err(AskError::from(PeerError::NotSent).into())));
         }
+        if let Err(error) = self.network.check_may_send() {
+            return Box::pin(std::future::ready(Err(error)));
+        }
         // Every node waits for metadata commits, so they are never postponed.
         if self.network.group == META_GROUP {
             return stream_append_sequential(self, input, option);
@@ -209,7 +224,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
     }
 
     async fn vote(&mut self, rpc: VoteRequest<TypeConfig>, _option: RPCOption) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
-        self.send_request(Kind::Vote, &WireVoteRequest::from(rpc), self.network.sync_timeout()).await
+        self.send_request(Kind::Vote, &WireVoteRequest::from(rpc), self.network.timeouts.response()).await
     }
 
     async fn pre_vote(
@@ -219,6 +234,9 @@ impl RaftNetworkV2<TypeConfig> for Client {
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
         if self.network.awaits_election_result() {
             return Err(RPCError::Unreachable(Unreachable::new(&ElectionPending)));
+        }
+        if !self.network.silence.may_start_election() {
+            return Err(RPCError::Unreachable(Unreachable::new(&OwnStall)));
         }
         self.send_request(Kind::PreVote, &WireVoteRequest::from(rpc), option.hard_ttl()).await
     }

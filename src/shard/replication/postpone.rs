@@ -10,7 +10,7 @@ use futures_util::stream::{self, BoxStream, Fuse};
 use futures_util::{Stream, StreamExt as _};
 use openraft::raft::AppendEntriesRequest;
 
-use crate::shard::runtime;
+use crate::shard::raft_runtime;
 use crate::shard::types::{LogId, TypeConfig};
 use crate::util::clock;
 
@@ -39,7 +39,7 @@ impl<S: Stream<Item = Append> + Unpin> Postponed<S> {
         if self.last_sent.is_none() {
             return Some(self.with_commit(append));
         }
-        let mut due = pin!(runtime::pause(POSTPONE_DELAY));
+        let mut due = pin!(raft_runtime::pause(POSTPONE_DELAY));
         while append.entries.is_empty() {
             let later = tokio::select! {
                 biased;

@@ -14,6 +14,7 @@ use super::endpoint::GroupEndpoint;
 use super::wire::{self, GroupRejection, Kind, SnapshotBegin, SnapshotChunk, SnapshotEnd};
 use crate::interfaces::peers::{NodeId, PeerResponder};
 use crate::ledger::model::ids::ShardId;
+use crate::runtime::Runtime;
 use crate::shard::files::blocking;
 use crate::shard::snapshot::data::{LENGTH_MAX_BYTES, SnapshotData, Spool};
 use crate::shard::snapshot::format::{self, ReadError};
@@ -29,6 +30,7 @@ const STEPS_MAX: usize = 2;
 /// Tracks incoming snapshots. Clones share the state.
 #[derive(Clone)]
 pub(crate) struct SnapshotReceiver {
+    runtime: Runtime,
     permits: Arc<Semaphore>,
     /// The most recently announced transfer of each group.
     incoming: Arc<Mutex<BTreeMap<ShardId, Incoming>>>,
@@ -72,8 +74,8 @@ struct Transfer {
 }
 
 impl SnapshotReceiver {
-    pub fn new() -> SnapshotReceiver {
-        SnapshotReceiver { permits: Arc::new(Semaphore::new(INCOMING_MAX)), incoming: Arc::default(), expected: Arc::default() }
+    pub fn new(runtime: Runtime) -> SnapshotReceiver {
+        SnapshotReceiver { runtime, permits: Arc::new(Semaphore::new(INCOMING_MAX)), incoming: Arc::default(), expected: Arc::default() }
     }
 
     /// Accepts one copy with this transfer ID, in place of any that was expected before.
@@ -118,7 +120,7 @@ impl SnapshotReceiver {
         info!(shard = group_name(group), node = from.0, bytes, "receiving snapshot");
         let transfer = Transfer { begin, group, endpoint, spool, received_bytes: 0, copy, _permit: permit };
         self.incoming().insert(group, Incoming { id, from, steps });
-        tokio::spawn(self.clone().receive(transfer, receiver));
+        self.runtime.background.spawn(self.clone().receive(transfer, receiver));
         Ok(wire::encode_response(&()))
     }
 

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use tokio::runtime::Handle;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::mpsc::{self, Receiver, Sender};
 use tokio::sync::oneshot;
@@ -17,6 +16,7 @@ use super::Shards;
 use super::read::confirm_ownership;
 use crate::interfaces::backup::{Backup, BackupError, FrozenShard, PausedShard};
 use crate::ledger::model::ids::ShardId;
+use crate::runtime::Runtime;
 use crate::shard::files::blocking;
 use crate::shard::group::shard_group::Group;
 use crate::shard::snapshot::format::{Header, Section, write_shard};
@@ -65,7 +65,7 @@ struct Paused {
     term: u64,
     /// Dropping this resumes the proposer.
     resume: oneshot::Sender<()>,
-    runtime: Handle,
+    runtime: Runtime,
     read_timeout: Duration,
 }
 
@@ -91,9 +91,9 @@ async fn confirm(group: &Group, timeout: Duration) -> Result<(), BackupError> {
     tokio::time::timeout(timeout, confirm_ownership(group)).await.ok().and_then(Result::ok).ok_or(BackupError::Unavailable)
 }
 
-fn stream(runtime: &Handle, header: Header, view: Box<dyn Frozen>, section: Section) -> Receiver<Bytes> {
+fn stream(runtime: &Runtime, header: Header, view: Box<dyn Frozen>, section: Section) -> Receiver<Bytes> {
     let (chunks, receiver) = mpsc::channel(if clock::is_simulated() { SIMULATED_CHUNKS_MAX } else { CHUNKS_MAX });
-    runtime.spawn(blocking::run(move || {
+    runtime.background.spawn(blocking::run(move || {
         let (shard, started) = (header.shard.0, clock::monotonic());
         let mut out = ChunkWriter { chunks, next: Vec::with_capacity(CHUNK_BYTES) };
         let written = write_shard(&mut out, &header, view, section).and_then(|bytes| out.flush().map(|()| bytes));

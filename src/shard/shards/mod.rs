@@ -26,7 +26,6 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, watch};
 use tokio::task::AbortHandle;
 use tracing::{error, info};
@@ -57,9 +56,10 @@ use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::model::window::Window;
 use crate::ledger::{Command, Ledger};
+use crate::runtime::Runtime;
+use crate::runtime::admission::overload::Overload;
 use crate::util::blocking;
 use crate::util::clock;
-use crate::util::overload::Overload;
 
 /// The number of groups that load their state concurrently. Each needs up to about 16 MiB of buffers.
 const LOADS_MAX: usize = 8;
@@ -89,21 +89,21 @@ pub struct Shards {
     /// The tasks that scrub and repair. They must not outlive the lock on the data directory.
     healing: OnceLock<Vec<AbortHandle>>,
     identity: Identity,
-    pub(super) runtime: Handle,
+    pub(super) runtime: Runtime,
     home: Home,
 }
 
 impl Shards {
-    /// Starts all groups on `runtime` and returns once they run.
+    /// Starts all groups and returns once they run.
     ///
     /// A bootstrap node initializes each group with itself as the only member. Any other node resumes from its stored
     /// state or waits to be added.
     ///
     /// # Errors
     /// Returns [`ShardError`] if the stored data is unusable. No group is left running.
-    pub async fn start(config: ShardsConfig, home: Home, ports: ShardPorts, runtime: Handle) -> Result<Arc<Shards>, ShardError> {
+    pub async fn start(config: ShardsConfig, home: Home, ports: ShardPorts, runtime: Runtime) -> Result<Arc<Shards>, ShardError> {
         let starting = runtime.clone();
-        let started = runtime.spawn(async move { start(config, home, ports, starting).await }).await;
+        let started = runtime.consensus.spawn(async move { start(config, home, ports, starting).await }).await;
         started.map_err(|error| ShardError::Raft { shard: ShardId(0), reason: error.to_string() })?
     }
 
@@ -212,7 +212,7 @@ impl Shards {
     /// Each step has a timeout.
     pub async fn stop(self: Arc<Self>) {
         let runtime = self.runtime.clone();
-        if let Err(error) = runtime.spawn(async move { self.stop_all().await }).await {
+        if let Err(error) = runtime.consensus.spawn(async move { self.stop_all().await }).await {
             error!(%error, "failed to stop shards");
         }
     }
@@ -258,7 +258,8 @@ impl Propose for Shards {
         let group = self.groups.peek(hash::shard_of(command.user()?, self.count()))?;
         // The ledger is current unless another leader was elected without a timeout. This owner knows of a transfer. It
         // cannot know of a mistaken succession, so a new owner accepts no sign-out until this period has passed.
-        let owned = group.owned().filter(|owned| owned.quorum_age_ms < group.core.tuning.early_welcome_ms())?;
+        let owned =
+            group.owned().filter(|owned| Duration::from_millis(owned.quorum_age_ms) < group.core.network.timeouts.early_welcome())?;
         if owned.term <= group.core.network.transferred_term.load(Ordering::Acquire) {
             return None;
         }
@@ -297,11 +298,11 @@ fn stop_timeout(config: &ShardsConfig) -> Duration {
     Duration::from_millis(config.tuning.stop_timeout_ms)
 }
 
-async fn start(config: ShardsConfig, home: Home, ports: ShardPorts, runtime: Handle) -> Result<Arc<Shards>, ShardError> {
+async fn start(config: ShardsConfig, home: Home, ports: ShardPorts, runtime: Runtime) -> Result<Arc<Shards>, ShardError> {
     config.validate()?;
     let identity = home.identity().ok_or(ShardError::NoCluster)?;
     let timeout = stop_timeout(&config);
-    match open(config, &home, ports, &identity).await {
+    match open(config, &home, ports, &identity, runtime.clone()).await {
         Ok(opened) => Ok(assemble(opened, home, identity, runtime)),
         Err(error) => {
             home.close(timeout).await;
@@ -318,7 +319,13 @@ struct OpenedGroups {
     ownership_changed: watch::Receiver<u64>,
 }
 
-async fn open(config: ShardsConfig, home: &Home, ports: ShardPorts, identity: &Identity) -> Result<OpenedGroups, ShardError> {
+async fn open(
+    config: ShardsConfig,
+    home: &Home,
+    ports: ShardPorts,
+    identity: &Identity,
+    runtime: Runtime,
+) -> Result<OpenedGroups, ShardError> {
     let started_at = clock::monotonic();
     if identity.shards != config.shard_count {
         let path = config.data_dir.clone().unwrap_or_default();
@@ -328,6 +335,7 @@ async fn open(config: ShardsConfig, home: &Home, ports: ShardPorts, identity: &I
     let (ownership_sender, ownership_changed) = watch::channel(0);
     let ShardPorts { peers, effects, meta } = ports;
     let common = Arc::new(Common {
+        runtime,
         advances: NodeAdvances::default(),
         commit_clock: Arc::new(CommitClock::new(&config.tuning)),
         raft: raft_config(&config.tuning)?,
@@ -376,7 +384,7 @@ async fn start_groups(meta: Arc<dyn Replicated>, common: &Arc<Common>) -> Result
     }
 }
 
-fn assemble(opened: OpenedGroups, home: Home, identity: Identity, runtime: Handle) -> Arc<Shards> {
+fn assemble(opened: OpenedGroups, home: Home, identity: Identity, runtime: Runtime) -> Arc<Shards> {
     let OpenedGroups { common, groups, outcomes_changed, ownership_changed } = opened;
     let groups = Arc::new(groups);
     let service = Arc::new(RaftService::new(groups.clone(), runtime.clone()));
@@ -396,21 +404,22 @@ fn assemble(opened: OpenedGroups, home: Home, identity: Identity, runtime: Handl
         home,
     };
     let shards = Arc::new(shards);
+    let background = &shards.runtime.background;
     if shards.common.outcome_files.is_some() {
-        tokio::spawn(upkeep::spill_all(Arc::downgrade(&shards.groups)));
+        background.spawn(upkeep::spill_all(Arc::downgrade(&shards.groups)));
     }
-    tokio::spawn(upkeep::tidy_all(Arc::downgrade(&shards.groups)));
+    background.spawn(upkeep::tidy_all(Arc::downgrade(&shards.groups)));
     let erase_within = Duration::from_millis(shards.common.config.tuning.erase_within_ms);
-    tokio::spawn(rewrite::report_age(Arc::downgrade(&shards.common.erasures), erase_within));
-    tokio::spawn(rewrite::rewrite_when_due(Arc::downgrade(&shards.groups), Arc::downgrade(&shards.common), erase_within));
+    background.spawn(rewrite::report_age(Arc::downgrade(&shards.common.erasures), erase_within));
+    background.spawn(rewrite::rewrite_when_due(Arc::downgrade(&shards.groups), Arc::downgrade(&shards.common), erase_within));
     if shards.common.config.data_dir.is_some() {
         let every = Some(shards.common.config.tuning.scrub_every_ms).filter(|ms| *ms > 0).map(Duration::from_millis);
-        let scrubbing = every.map(|every| tokio::spawn(scrub::scrub_all(Arc::downgrade(&shards.groups), every)));
-        let tasks = scrubbing.into_iter().chain([tokio::spawn(healing::heal_all(Arc::downgrade(&shards)))]);
+        let scrubbing = every.map(|every| background.spawn(scrub::scrub_all(Arc::downgrade(&shards.groups), every)));
+        let tasks = scrubbing.into_iter().chain([background.spawn(healing::heal_all(Arc::downgrade(&shards)))]);
         shards.healing.get_or_init(|| tasks.map(|task| task.abort_handle()).collect());
     }
     if shards.common.is_founding {
-        tokio::spawn(record_bootstrap(Arc::downgrade(&shards)));
+        background.spawn(record_bootstrap(Arc::downgrade(&shards)));
     }
     shards
 }

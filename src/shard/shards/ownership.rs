@@ -61,8 +61,7 @@ impl Shards {
     #[must_use]
     pub fn members(&self, shard: ShardId) -> Option<Members> {
         let group = self.groups.peek(shard)?;
-        let users = if group.core.machine.is_broken() { 0 } else { group.ledger.read(|ledger| ledger.counts().users) };
-        group.core.members().map(|members| Members { users, ..members })
+        group.core.members().map(|members| Members { users: group.ledger.user_count(), ..members })
     }
 
     /// Measures the part of this node's log that a replica lacks if its last entry is `index`.
@@ -113,7 +112,7 @@ impl Shards {
             return;
         }
         let groups = Arc::clone(&self.groups);
-        self.runtime.spawn(async move {
+        self.runtime.consensus.spawn(async move {
             let shards: Vec<_> = groups.iter().collect();
             let cores = shards.iter().map(|group| &group.core).chain(once(&groups.meta.core));
             join_all(cores.map(|core| core.run_succession(node))).await;

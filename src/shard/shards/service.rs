@@ -1,22 +1,22 @@
 //! Dispatches incoming Raft messages to their groups.
 //!
-//! The service is called on a link's task, so it spawns each message on the Raft runtime. Messages beyond a group's
+//! The service is called on a link's task, so it spawns each message on the consensus lane. Messages beyond a group's
 //! concurrency limit are dropped, which the sender treats as message loss. The limit is per group, so a busy group (for
 //! example, one installing a snapshot) does not block the others.
 
 use bytes::Bytes;
-use openraft::raft::{AppendEntriesRequest, TransferLeaderRequest, VoteRequest};
+use openraft::raft::{AppendEntriesRequest, AppendError, TransferLeaderRequest, VoteRequest};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, oneshot};
 use tracing::warn;
 
 use super::healing;
 use crate::interfaces::peers::{NodeId, PeerResponder, Serve};
 use crate::ledger::model::ids::ShardId;
+use crate::runtime::Runtime;
 use crate::shard::group::groups::Groups;
 use crate::shard::replication::endpoint::GroupEndpoint;
 use crate::shard::replication::rejoin_guard::RejoinGuard;
@@ -34,7 +34,7 @@ pub(crate) struct RaftService(Arc<ServiceParts>);
 
 struct ServiceParts {
     groups: Arc<Groups>,
-    runtime: Handle,
+    runtime: Runtime,
     permits: BTreeMap<ShardId, Arc<Semaphore>>,
     snapshots: SnapshotReceiver,
     overload_log: LogThrottle,
@@ -42,10 +42,11 @@ struct ServiceParts {
 }
 
 impl RaftService {
-    pub fn new(groups: Arc<Groups>, runtime: Handle) -> RaftService {
+    pub fn new(groups: Arc<Groups>, runtime: Runtime) -> RaftService {
         let permits = groups.ids().map(|group| (group, Arc::new(Semaphore::new(MESSAGES_PER_GROUP)))).collect();
         let (overload_log, unreadable_log) = (LogThrottle::default(), LogThrottle::default());
-        RaftService(Arc::new(ServiceParts { groups, runtime, permits, snapshots: SnapshotReceiver::new(), overload_log, unreadable_log }))
+        let snapshots = SnapshotReceiver::new(runtime.clone());
+        RaftService(Arc::new(ServiceParts { groups, runtime, permits, snapshots, overload_log, unreadable_log }))
     }
 
     /// See [`SnapshotReceiver::expect_copy`].
@@ -75,7 +76,7 @@ impl Serve for RaftService {
             return;
         };
         let serving = inner.clone();
-        inner.runtime.spawn(async move {
+        inner.runtime.consensus.spawn(async move {
             serving.serve(from, group, kind, message, responder).await;
             drop(permit);
         });
@@ -105,7 +106,7 @@ impl ServiceParts {
 
     async fn handle(&self, from: NodeId, group: ShardId, kind: Kind, message: &[u8]) -> Result<Bytes, GroupRejection> {
         let endpoint = self.groups.endpoint(group).ok_or(GroupRejection::NoGroup)?;
-        let GroupEndpoint { raft, leader_messages, .. } = &endpoint;
+        let GroupEndpoint { raft, leader_messages, network, .. } = &endpoint;
         // Count the message before it can be acknowledged, so that a concurrent wipe notices it.
         if matches!(kind, Kind::Append | Kind::SnapshotBegin) {
             leader_messages.fetch_add(1, Ordering::AcqRel);
@@ -113,14 +114,19 @@ impl ServiceParts {
         match kind {
             Kind::Append => {
                 let request: AppendEntriesRequest<TypeConfig> = wire::message(message)?;
-                encode_result(raft.append_entries(request).await.map(WireAppendResponse::from))
+                let received_at = network.silence.now();
+                let result = raft.append_entries(request).await.map_err(|_| GroupRejection::Stopped)?;
+                if !matches!(result, Err(AppendError::HigherVote(_))) {
+                    network.silence.record_contact(received_at);
+                }
+                Ok(wire::encode_response(&WireAppendResponse::from(result)))
             }
             Kind::Vote => encode_result(raft.vote(read_vote_request(message, &endpoint).await?).await),
             Kind::PreVote => {
                 let request = read_vote_request(message, &endpoint).await?;
                 let mut response = raft.pre_vote(request).await.map_err(|_| GroupRejection::Stopped)?;
                 // Checked afterwards, because the request may have waited for the sync of a vote.
-                response.vote_granted &= !endpoint.network.awaits_election_result();
+                response.vote_granted &= !network.awaits_election_result() && network.silence.may_support_election();
                 Ok(wire::encode_response(&response))
             }
             Kind::TransferLeader => {

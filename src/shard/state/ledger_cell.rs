@@ -31,6 +31,8 @@ pub struct LedgerCell {
     ledger: Mutex<Ledger>,
     /// Cached time of the ledger's next timer, readable without the lock.
     next_due: AtomicU64,
+    /// Cached number of users, for the heartbeats of the node.
+    user_count: AtomicU64,
     /// Monotonic time at which the ledger's time was last updated on this node.
     time_updated_ms: AtomicU64,
     /// Monotonic time at which a snapshot last replaced the ledger.
@@ -58,6 +60,7 @@ impl LedgerCell {
         LedgerCell {
             ledger: Mutex::new(Ledger::default()),
             next_due: AtomicU64::new(NEVER),
+            user_count: AtomicU64::new(0),
             time_updated_ms: AtomicU64::new(clock::monotonic_ms()),
             restored_ms: AtomicU64::new(0),
             last_signalled_outcome: AtomicU64::new(0),
@@ -154,6 +157,11 @@ impl LedgerCell {
         }
     }
 
+    /// The number of users. Does not take the lock.
+    pub(crate) fn user_count(&self) -> u64 {
+        self.user_count.load(Ordering::Relaxed)
+    }
+
     /// Returns the ledger's time, and the monotonic time in ms at which it was last updated on this node.
     pub fn time(&self) -> (LedgerTime, u64) {
         let ledger = self.ledger();
@@ -172,6 +180,7 @@ impl LedgerCell {
     /// Updates the cached values. The caller holds the lock.
     fn update_cache(&self, ledger: &Ledger) {
         self.time_updated_ms.store(clock::monotonic_ms(), Ordering::Release);
+        self.user_count.store(ledger.counts().users, Ordering::Relaxed);
         self.next_due.store(ledger.next_due().map_or(NEVER, |due| due.0), Ordering::Release);
     }
 }

@@ -7,7 +7,6 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
-use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
 use super::net::{Net, Port};
@@ -19,6 +18,7 @@ use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::version::Version;
 use crate::ledger::model::view::DeliveryView;
 use crate::ledger::{Applied, Command};
+use crate::runtime::Runtime;
 use crate::shard::group::shard_group::Group;
 use crate::shard::log::ram_disk::RamDisk;
 use crate::shard::{ChangeError, Home, Members, Replicated, SavedStateError, ShardPorts, Shards, ShardsConfig};
@@ -189,7 +189,7 @@ impl Cluster {
         let (recorder, words) = (Arc::new(EffectRecorder::default()), Arc::new(Strings::default()));
         let peers = Arc::new(Port { net: self.net.clone(), me: id });
         let ports = ShardPorts { peers, effects: recorder.clone(), meta: words.clone() };
-        let shards = Shards::start(config.clone(), home, ports, Handle::current()).await.unwrap();
+        let shards = Shards::start(config.clone(), home, ports, Runtime::current()).await.unwrap();
         self.net.plug(id, shards.raft_service());
         TestNode { id, shards, recorder, words, config }
     }

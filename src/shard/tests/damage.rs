@@ -12,6 +12,7 @@ use super::support::*;
 use crate::interfaces::Read;
 use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
+use crate::runtime::Runtime;
 use crate::shard::ShardError;
 use crate::shard::alone::NoPeers;
 use crate::shard::group::advance_pace::NodeAdvances;
@@ -155,6 +156,7 @@ async fn disk_failure_stops_the_group_without_committing() {
     let (committer, thread) = Committer::start(store.clone()).unwrap();
     let config = config(Some(folder.path()));
     let common = Common {
+        runtime: Runtime::current(),
         advances: NodeAdvances::default(),
         commit_clock: Arc::new(CommitClock::new(&config.tuning)),
         raft: raft_config(&config.tuning).unwrap(),

@@ -3,10 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::runtime::Handle;
-
 use super::support::*;
 use crate::interfaces::peers::NodeId;
+use crate::runtime::Runtime;
 use crate::shard::{Home, ShardError, ShardPorts, Shards};
 
 #[test]
@@ -77,7 +76,7 @@ async fn bootstrap_record_is_retried() {
     std::fs::remove_file(&identity_path).unwrap();
     std::fs::create_dir(&identity_path).unwrap();
     let ports = ShardPorts::alone(Arc::new(EffectLog::default()));
-    let shards = Shards::start(config(Some(folder.path())), home, ports, Handle::current()).await.unwrap();
+    let shards = Shards::start(config(Some(folder.path())), home, ports, Runtime::current()).await.unwrap();
     for _ in 0..2 {
         eventually("the write is attempted", async || std::fs::remove_file(&unfinished).is_ok()).await;
     }
@@ -97,7 +96,7 @@ fn memory_home_gets_a_new_identity() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn shards_need_an_identity_to_start() {
-    let start = |home| Shards::start(config(None), home, ShardPorts::alone(Arc::new(EffectLog::default())), Handle::current());
+    let start = |home| Shards::start(config(None), home, ShardPorts::alone(Arc::new(EffectLog::default())), Runtime::current());
     assert!(matches!(start(Home::open(None).unwrap()).await, Err(ShardError::NoCluster)));
     let home = Home::open(None).unwrap();
     home.prepare_join().unwrap();

@@ -25,6 +25,7 @@ mod commit_delay;
 mod commit_clock;
 mod quiet_commands;
 mod failover;
+mod stalls;
 mod transfers;
 mod leaving;
 mod wiped_votes;

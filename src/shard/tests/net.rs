@@ -27,6 +27,9 @@ pub struct Net(Mutex<State>);
 struct State {
     services: BTreeMap<NodeId, Arc<dyn Serve>>,
     cut_off: BTreeSet<NodeId>,
+    cut_between: BTreeSet<(NodeId, NodeId)>,
+    /// Added latency for all appends, including heartbeats.
+    append_delay: Duration,
     /// A node that can send but receives nothing.
     send_only: Option<NodeId>,
     drop_filter: Option<DropFilter>,
@@ -96,6 +99,14 @@ impl Net {
         self.0.lock().unwrap().cut_off.insert(node);
     }
 
+    pub(crate) fn cut_between(&self, one: NodeId, other: NodeId) {
+        self.0.lock().unwrap().cut_between.extend([(one, other), (other, one)]);
+    }
+
+    pub(crate) fn delay_appends(&self, by: Duration) {
+        self.0.lock().unwrap().append_delay = by;
+    }
+
     /// Drops the requests and responses to a node, but delivers its own requests.
     pub(crate) fn cut_off_inbound(&self, node: NodeId) {
         self.0.lock().unwrap().send_only = Some(node);
@@ -104,6 +115,7 @@ impl Net {
     pub fn heal(&self) {
         let mut state = self.0.lock().unwrap();
         state.cut_off.clear();
+        state.cut_between.clear();
         (state.send_only, state.drop_filter, state.slow) = (None, None, None);
     }
 
@@ -129,7 +141,11 @@ impl Net {
 
     fn way(&self, from: NodeId, to: NodeId) -> Result<Arc<dyn Serve>, PeerError> {
         let state = self.0.lock().unwrap();
-        if state.cut_off.contains(&from) || state.cut_off.contains(&to) || state.send_only == Some(to) {
+        if state.cut_between.contains(&(from, to))
+            || state.cut_off.contains(&from)
+            || state.cut_off.contains(&to)
+            || state.send_only == Some(to)
+        {
             return Err(PeerError::NotSent);
         }
         state.services.get(&to).cloned().ok_or(PeerError::NotSent)
@@ -181,6 +197,10 @@ impl Peers for Port {
         let service = self.net.way(self.me, to)?;
         if let Some(delay) = self.net.delay(to, &body) {
             tokio::time::sleep(delay).await;
+        }
+        let append_delay = self.net.0.lock().unwrap().append_delay;
+        if !append_delay.is_zero() && matches!(wire::parse(&body), Ok((_, Kind::Append, _))) {
+            tokio::time::timeout(timeout, tokio::time::sleep(append_delay)).await.map_err(|_| PeerError::NoAnswer)?;
         }
         let queued = self.net.0.lock().unwrap().limited.as_mut().filter(|link| link.to == to).map(|link| link.send(lane, body.len()));
         if let Some(delay) = queued {

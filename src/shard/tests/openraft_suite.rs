@@ -9,6 +9,7 @@ use tempfile::TempDir;
 use tokio::sync::watch;
 
 use crate::ledger::model::ids::ShardId;
+use crate::runtime::Runtime;
 use crate::shard::log::committer::Committer;
 use crate::shard::log::disk::Disk;
 use crate::shard::log::raft_log::{GroupLog, LogDisk};
@@ -28,7 +29,7 @@ struct InMemory;
 impl StoreBuilder<TypeConfig, GroupLog, Machine> for InMemory {
     async fn build(&self) -> Result<((), GroupLog, Machine), StorageError<TypeConfig>> {
         let snapshots = Arc::new(SnapshotStore::in_memory(SHARD));
-        let (machine, _) = Machine::new(SHARD, snapshots, None, Arc::new(cell()));
+        let (machine, _) = Machine::new(SHARD, snapshots, None, Arc::new(cell()), Runtime::current());
         Ok(((), GroupLog::in_memory(SHARD, None), machine))
     }
 }
@@ -56,7 +57,7 @@ impl StoreBuilder<TypeConfig, GroupLog, Machine, TempDir> for OnDisk {
         let folder = tempfile::tempdir().unwrap();
         let content = Arc::new(cell());
         let (snapshots, _) = SnapshotStore::open(SHARD, folder.path(), content.as_ref()).unwrap();
-        let (machine, _) = Machine::new(SHARD, Arc::new(snapshots), None, content);
+        let (machine, _) = Machine::new(SHARD, Arc::new(snapshots), None, content, Runtime::current());
         Ok((folder, log, machine))
     }
 }

@@ -3,7 +3,6 @@
 //! Node 2 belongs to no group, so each test can act as its leader and choose the order of the messages.
 
 use std::ops::Range;
-use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::Snapshot;
@@ -12,7 +11,6 @@ use openraft::raft::AppendEntriesRequest;
 use tokio::sync::oneshot;
 
 use super::cluster::*;
-use super::net::Port;
 use super::support::*;
 use crate::interfaces::peers::{Lane, NodeId};
 use crate::ledger::Ledger;
@@ -48,17 +46,7 @@ struct Leader {
 
 impl Leader {
     fn of_term(cluster: &Cluster, term: u64) -> Leader {
-        let network = Network {
-            group: SHARD,
-            peers: Arc::new(Port { net: cluster.net.clone(), me: NodeId(1) }),
-            log: cluster.node(1).group(SHARD).core.log.clone(),
-            heartbeat: TIMEOUT,
-            sending: Default::default(),
-            unsynced: Arc::default(),
-            metrics: Arc::default(),
-            transferred_term: Arc::default(),
-            version_mismatch_log: Arc::default(),
-        };
+        let network = cluster.node(1).group(SHARD).core.network.clone();
         Leader { network, vote: Vote::new_committed(term, 1) }
     }
 

@@ -13,6 +13,7 @@ use super::cluster::{Cluster, try_propose, user_of};
 use super::support::*;
 use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::{EdgeId, ShardId};
+use crate::runtime::Runtime;
 use crate::shard::alone::NoPeers;
 use crate::shard::group::advance_pace::NodeAdvances;
 use crate::shard::group::commit_clock::CommitClock;
@@ -91,6 +92,7 @@ impl Held {
         let mut config = config(Some(folder));
         config.tuning.stop_timeout_ms = SHORT.as_millis() as u64;
         let common = Arc::new(Common {
+            runtime: Runtime::current(),
             advances: NodeAdvances::default(),
             commit_clock: Arc::new(CommitClock::new(&config.tuning)),
             raft: raft_config(&config.tuning).unwrap(),

@@ -7,7 +7,6 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
-use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
 use crate::interfaces::{EffectSink, Propose, ProposeError, Read};
@@ -20,10 +19,11 @@ use crate::ledger::model::time::Millis;
 use crate::ledger::model::view::DeliveryView;
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::{Applied, Command};
+use crate::runtime::Runtime;
 use crate::shard::{Home, ShardError, ShardPorts, Shards, ShardsConfig};
 
 /// Timeout for every wait in a test.
-const DEADLINE: Duration = Duration::from_secs(120);
+pub(crate) const DEADLINE: Duration = Duration::from_secs(120);
 
 /// Records the effects of the proposer's own commands.
 #[derive(Default)]
@@ -54,7 +54,7 @@ pub async fn start(config: ShardsConfig) -> Result<Arc<Shards>, ShardError> {
 pub(crate) async fn start_with(config: ShardsConfig, effects: Arc<dyn EffectSink>) -> Result<Arc<Shards>, ShardError> {
     let home = Home::open(config.data_dir.as_deref())?;
     home.found(config.shard_count)?;
-    let shards = Shards::start(config, home, ShardPorts::alone(effects), Handle::current()).await?;
+    let shards = Shards::start(config, home, ShardPorts::alone(effects), Runtime::current()).await?;
     match shards.wait_until_led(DEADLINE).await {
         Ok(()) => Ok(shards),
         Err(error) => {

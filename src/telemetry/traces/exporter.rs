@@ -15,10 +15,10 @@ use opentelemetry_sdk::error::OTelSdkResult;
 use opentelemetry_sdk::resource::{EnvResourceDetector, ResourceDetector as _};
 use opentelemetry_sdk::trace::{BatchConfigBuilder, BatchSpanProcessor, SpanData, SpanExporter, SpanProcessor as _};
 use percent_encoding::percent_decode_str;
-use tokio::runtime::Handle;
 use tracing::{info, warn};
 
 use super::transport::{Report, Transport, WarningLimit, client};
+use crate::runtime::Runtime;
 use crate::telemetry::names::SPANS_LOST_TOTAL;
 use crate::util::blocking;
 
@@ -53,18 +53,18 @@ pub enum StartError {
     Client(#[from] reqwest::Error),
 }
 
-/// Starts exporting spans, using the runtime `threads` for HTTP requests. Only the first call takes effect.
+/// Starts exporting spans, with HTTP requests on the background lane. Only the first call takes effect.
 /// Does nothing if `OTEL_SDK_DISABLED` is `true`.
 ///
 /// # Errors
 /// Returns [`StartError`] if the HTTP client or the exporter cannot be created.
-pub fn start(settings: &Settings<'_>, threads: &Handle) -> Result<(), StartError> {
+pub fn start(settings: &Settings<'_>, runtime: &Runtime) -> Result<(), StartError> {
     if is_sdk_disabled() {
         info!("tracing is off because OTEL_SDK_DISABLED is true");
         return Ok(());
     }
     let url = with_path(settings.url);
-    let transport = Transport::new(client(&url)?, threads.clone());
+    let transport = Transport::new(client(&url)?, runtime.clone());
     let exporter = exporter(url, transport.clone())?;
     let waiting = Arc::new(AtomicUsize::new(0));
     let queue = BatchConfigBuilder::default().with_max_queue_size(WAITING_MAX).with_scheduled_delay(SEND_EVERY).build();

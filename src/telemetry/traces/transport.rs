@@ -11,9 +11,9 @@ use opentelemetry_http::{Bytes, HttpClient, HttpError, Request, Response};
 use opentelemetry_proto::tonic::collector::trace::v1::{ExportTracePartialSuccess, ExportTraceServiceResponse};
 use prost::Message as _;
 use reqwest::redirect::Policy;
-use tokio::runtime::Handle;
 use tracing::{debug, warn};
 
+use crate::runtime::Runtime;
 use crate::util::clock;
 use crate::util::outbound;
 
@@ -48,19 +48,19 @@ pub(super) struct Report {
     pub(super) partial_success: Option<ExportTracePartialSuccess>,
 }
 
-/// Runs requests on the node's runtime, because the exporter's thread has none. That thread sends one batch at a time,
-/// so a delay here also delays all later batches.
+/// Runs requests on the background lane, because the exporter's thread has no runtime. That thread sends one batch
+/// at a time, so a delay here also delays all later batches.
 #[derive(Clone, Debug)]
 pub(super) struct Transport {
     client: reqwest::Client,
-    threads: Handle,
+    runtime: Runtime,
     last: Arc<Mutex<Report>>,
     throttle_warning: Arc<WarningLimit>,
 }
 
 impl Transport {
-    pub(super) fn new(client: reqwest::Client, threads: Handle) -> Transport {
-        Transport { client, threads, last: Arc::default(), throttle_warning: Arc::default() }
+    pub(super) fn new(client: reqwest::Client, runtime: Runtime) -> Transport {
+        Transport { client, runtime, last: Arc::default(), throttle_warning: Arc::default() }
     }
 
     /// Returns and clears the report of the last request.
@@ -109,7 +109,7 @@ impl Transport {
 impl HttpClient for Transport {
     async fn send_bytes(&self, request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
         let transport = self.clone();
-        let result = self.threads.spawn(async move { transport.send(request).await }).await?;
+        let result = self.runtime.background.spawn(async move { transport.send(request).await }).await?;
         *lock(&self.last) = report_of(&result);
         result
     }

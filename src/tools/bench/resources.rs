@@ -65,7 +65,8 @@ fn io_bytes(pid: u32, field: &str) -> Option<u64> {
 }
 
 /// Maps thread name prefixes to roles.
-const THREADS: [(&str, &str); 3] = [("shards", "shards"), ("engage-log", "log"), ("actix", "connections")];
+const THREADS: [(&str, &str); 5] =
+    [("consensus", "consensus"), ("apply", "apply"), ("background", "background"), ("engage-log", "log"), ("actix", "connections")];
 
 /// Returns a process's voluntary context switches by thread role.
 #[must_use]

@@ -17,6 +17,10 @@ pub(crate) const SLOW_NODE: usize = 2;
 /// Startup is retried because another process may take a port after it was chosen.
 const ATTEMPTS: usize = 3;
 const START_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long to wait for leaders to be balanced. An unbalanced cluster is still usable. After a kill, leaders return only
+/// once the cluster is calm.
+const BALANCE_TIMEOUT: Duration = Duration::from_secs(3);
+const REBALANCE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Startup progress.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -120,7 +124,7 @@ impl Fleet {
         for process in others {
             apis.push(health::ready(process, limit).await?.0);
         }
-        health::replicated(&apis[0], plan.count, limit, on_progress).await?;
+        health::replicated(&apis[0], plan.count, limit, BALANCE_TIMEOUT, on_progress).await?;
         Ok(Fleet { processes, secrets, apis, folder, _disks: disks })
     }
 
@@ -159,7 +163,8 @@ impl Fleet {
         let limit = WaitLimit::new(START_TIMEOUT);
         self.processes[node_index].start(&["serve"])?;
         drop(health::ready(&self.processes[node_index], limit).await?);
-        health::replicated(&self.apis[node_index], self.processes.len(), limit, &|_| ()).await
+        let limit = WaitLimit::new(START_TIMEOUT + REBALANCE_TIMEOUT);
+        health::replicated(&self.apis[node_index], self.processes.len(), limit, REBALANCE_TIMEOUT, &|_| ()).await
     }
 
     /// Kills all nodes.

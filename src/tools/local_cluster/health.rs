@@ -15,9 +15,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// A node that does not respond within this time is considered down.
 pub(crate) const RESPONSE_TIMEOUT: Duration = Duration::from_millis(700);
 
-/// How long to wait for leaders to be balanced. An unbalanced cluster is still usable.
-const BALANCE_TIMEOUT: Duration = Duration::from_secs(3);
-
 /// A deadline for a polling loop.
 #[derive(Clone, Copy)]
 pub(crate) struct WaitLimit {
@@ -70,7 +67,13 @@ pub(crate) async fn is_ready(api: &Api) -> bool {
 
 /// Waits until every shard has a leader and all its replicas. Then waits briefly for leaders to be balanced, so that
 /// the owner does not change just as the user opens the demo.
-pub(crate) async fn replicated(api: &Api, count: usize, limit: WaitLimit, on_progress: &dyn Fn(Progress)) -> Result<(), FleetError> {
+pub(crate) async fn replicated(
+    api: &Api,
+    count: usize,
+    limit: WaitLimit,
+    balance_timeout: Duration,
+    on_progress: &dyn Fn(Progress),
+) -> Result<(), FleetError> {
     let mut replicated_at = None;
     loop {
         if let Ok(Ok(cluster)) = tokio::time::timeout(RESPONSE_TIMEOUT, api.cluster()).await {
@@ -79,7 +82,7 @@ pub(crate) async fn replicated(api: &Api, count: usize, limit: WaitLimit, on_pro
             on_progress(Progress::Spreading { done, all });
             if done == all && all > 0 {
                 let since = clock::monotonic() - *replicated_at.get_or_insert_with(clock::monotonic);
-                if is_balanced(&cluster, count) || since > BALANCE_TIMEOUT {
+                if is_balanced(&cluster, count) || since > balance_timeout {
                     return Ok(());
                 }
             }

@@ -205,3 +205,14 @@ fn deferred_copy_does_not_delay_a_transfer() {
     let live = LiveNodes { defers_copies: true, ..live(&[1, 2, 3, 4]) };
     assert_eq!(group.settle(&desired(&[1, 2, 4], 2), &live), [Step::Transfer { to: N(2) }]);
 }
+
+#[test]
+fn wait_for_calm_delays_neither_a_drain_nor_a_repair() {
+    let waiting = |reachable| LiveNodes { waits_for_calm: true, ..live(reachable) };
+    let mut group = Model::of(&[1, 2, 3], 1);
+    assert_eq!(group.settle(&desired(&[1, 2, 3], 2), &waiting(&[1, 2, 3])), []);
+    let repair = [Step::AddLearner { node: N(4), name: String::new() }, Step::SetVoters { voters: ids(&[1, 2, 4]) }];
+    assert_eq!(group.settle(&desired(&[1, 2, 4], 2), &waiting(&[1, 2, 4])), repair);
+    let draining = LiveNodes { may_lead: ids(&[2, 4]).into_iter().collect(), ..waiting(&[1, 2, 4]) };
+    assert_eq!(group.settle(&desired(&[1, 2, 4], 2), &draining), [Step::Transfer { to: N(2) }]);
+}

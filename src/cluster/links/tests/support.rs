@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use tokio::net::{TcpSocket, TcpStream};
-use tokio::runtime::Handle;
 
 use super::super::handshake::{self, DialRequest, HandshakeError, Me, Peer};
 use super::super::hello::{HelloExtension, Identity, Role};
@@ -15,6 +14,7 @@ use super::super::*;
 use crate::cluster::known_disks::KnownDisks;
 use crate::interfaces::peers::PeerResponder;
 use crate::ledger::model::ids::EdgeId;
+use crate::runtime::Runtime;
 use crate::util::clock;
 
 pub(crate) const SECRET: &str = "a cluster's secret";
@@ -154,7 +154,7 @@ impl Node {
             std::thread::yield_now();
         };
         let address = listener.local_addr().unwrap();
-        let links = Links::new(config, Handle::current());
+        let links = Links::new(config, Runtime::current());
         let [raft, session, join] = [(); 3].map(|()| Arc::new(Recorder::default()));
         links.serve(Service::Raft, Arc::clone(&raft) as Arc<dyn Serve>);
         links.serve(Service::Session, Arc::clone(&session) as Arc<dyn Serve>);

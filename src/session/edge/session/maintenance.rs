@@ -2,6 +2,7 @@
 //! expires.
 
 use metrics::counter;
+use std::ops::Range;
 use std::time::{Duration, Instant};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -11,6 +12,7 @@ use crate::ledger::model::effect::WithdrawReason;
 use crate::protocol::code::Code;
 use crate::protocol::rejection::Rejection;
 use crate::protocol::server_message::ServerMessage;
+use crate::runtime::admission::attaches::Priority;
 use crate::session::edge::outbox::{Ending, Output};
 use crate::session::limits::Limits;
 use crate::session::messages::ToOwner;
@@ -24,13 +26,15 @@ const RETRY_MAX: Duration = Duration::from_secs(1);
 const LEASE_POLL: Duration = Duration::from_millis(200);
 
 /// The state of the session's shard at one moment.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy)]
 pub(crate) struct ShardObservation<'a> {
     pub owner: Option<Owner>,
     /// The remaining lease under the last owner that accepted the session, even if that owner is gone.
     pub lease_left: Duration,
     pub now: Instant,
     pub limits: &'a Limits,
+    /// Returns whether an attach may be sent now. If not, the session gets another pass when its turn comes.
+    pub admits: &'a dyn Fn(Priority) -> bool,
 }
 
 impl ShardObservation<'_> {
@@ -45,8 +49,8 @@ impl Session {
         if self.is_closed() {
             return None;
         }
-        if self.hello_awaiting_welcome().is_some_and(|hello| observed.now >= hello.received_at + observed.request_timeout()) {
-            output.end(Ending::unavailable());
+        if self.hello_deadline(observed.limits).is_some_and(|deadline| observed.now >= deadline) {
+            output.end(if self.stage == Stage::Waiting { Ending::bye(self.turn_away()) } else { Ending::unavailable() });
             return None;
         }
         self.expire_requests(observed, output);
@@ -56,7 +60,16 @@ impl Session {
             _ => {}
         }
         self.enforce_lease(observed, output);
-        let Stage::Detached { retry_at } = self.stage else { return None };
+        self.attach_if_due(observed)
+    }
+
+    fn attach_if_due(&mut self, observed: &ShardObservation<'_>) -> Option<(Owner, ToOwner)> {
+        let retry_at = match self.stage {
+            Stage::Detached { retry_at } => retry_at,
+            Stage::Waiting => observed.now,
+            _ => return None,
+        };
+        let is_renewal = std::mem::take(&mut self.is_renewal);
         let Some(owner) = observed.owner else {
             self.stage = Stage::Detached { retry_at: observed.now + LEASE_POLL };
             return None;
@@ -66,7 +79,21 @@ impl Session {
         } else if observed.now < retry_at {
             return None;
         }
+        // The owner may delay the commit of a renewal by a second, for which it would block a slot.
+        let needs_turn = !is_renewal || Some(owner) != self.accepting_owner;
+        if needs_turn && !(observed.admits)(self.priority()) {
+            self.stage = Stage::Waiting;
+            return None;
+        }
         Some((owner, self.attach(owner, observed.now)))
+    }
+
+    /// Returns when the client is disconnected unless it has been welcomed. A hello waits for its turn for only half of
+    /// that time. Otherwise, under lasting overload, each would time out just after it was sent.
+    fn hello_deadline(&self, limits: &Limits) -> Option<Instant> {
+        let request_timeout = Duration::from_millis(limits.request_timeout_ms);
+        let timeout = if self.stage == Stage::Waiting { request_timeout / 2 } else { request_timeout };
+        self.hello_awaiting_welcome().map(|hello| hello.received_at + timeout)
     }
 
     /// Returns the session's next deadline.
@@ -75,25 +102,15 @@ impl Session {
         let request_timeout = Duration::from_millis(limits.request_timeout_ms);
         let stage = match self.stage {
             Stage::Ended | Stage::Merged => return None,
-            Stage::AwaitingMerge | Stage::Attached(_) | Stage::Suspended => None,
+            Stage::AwaitingMerge | Stage::Waiting | Stage::Attached(_) | Stage::Suspended => None,
             Stage::Attaching { since, .. } => Some(since + request_timeout),
             Stage::Detached { retry_at } => Some(retry_at),
         };
-        let hello = self.hello_awaiting_welcome().map(|hello| hello.received_at + request_timeout);
+        let hello = self.hello_deadline(limits);
         let acks = self.pending.oldest().map(|taken_at| taken_at + request_timeout);
         let lease = self.lease_deadline.filter(|_| self.held.is_holding());
         let probe = self.probe_deadline.filter(|_| self.owner().is_some());
         [stage, hello, acks, lease, probe].into_iter().flatten().min()
-    }
-
-    /// Whether the session still has to re-attach to `owner`, and loses nothing by waiting: it has no hello, request or
-    /// lease outstanding.
-    #[must_use]
-    pub(crate) fn may_queue_to_reattach(&self, owner: Owner) -> bool {
-        let is_idle = self.hello.is_none() && self.pending.oldest().is_none() && !self.held.is_holding();
-        is_idle
-            && self.accepting_owner != Some(owner)
-            && !matches!(self.stage, Stage::Attaching { owner: requested, .. } if requested == owner)
     }
 
     /// Whether an attach awaits its response.
@@ -122,11 +139,15 @@ impl Session {
 
     /// Detaches from an owner that cannot serve the session now, and retries after a jittered backoff.
     pub(crate) fn back_off(&mut self, now: Instant) {
-        let max_ms = backoff::exponential(RETRY_FIRST, RETRY_MAX, self.tries).as_millis() as u64;
-        let jitter = xxh3_64(format!("{} {}", self.connection, self.attempt).as_bytes());
-        let wait_ms = max_ms / 2 + jitter % (max_ms / 2);
+        let wait_max = backoff::exponential(RETRY_FIRST, RETRY_MAX, self.tries);
         self.tries = self.tries.saturating_add(1);
-        self.detach(now + Duration::from_millis(wait_ms));
+        self.detach(now + self.spread_over(wait_max / 2..wait_max));
+    }
+
+    /// Picks a delay that differs between connections and attempts.
+    pub(super) fn spread_over(&self, delays: Range<Duration>) -> Duration {
+        let hash = xxh3_64(format!("{} {}", self.connection, self.attempt).as_bytes());
+        delays.start + Duration::from_millis(hash % (delays.end - delays.start).as_millis() as u64)
     }
 
     fn expire_requests(&mut self, observed: &ShardObservation<'_>, output: &mut Output) {

@@ -61,6 +61,9 @@ impl Session {
                 }
             }
             Item::EarlyWelcome { window, at } => {
+                if let Stage::Attaching { is_accepted_early, .. } = &mut self.stage {
+                    *is_accepted_early = true;
+                }
                 if let Some(hello) = self.hello.as_mut().filter(|hello| !hello.is_welcomed) {
                     hello.is_welcomed = true;
                     let hello_acks = std::mem::take(&mut hello.hello_acks);

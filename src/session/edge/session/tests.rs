@@ -29,13 +29,14 @@ struct Fixture {
     /// The attach produced by the last `maintain`, if any.
     to_owner: Option<(Owner, ToOwner)>,
     close_code: Option<u16>,
+    has_free_slot: bool,
 }
 
 impl Fixture {
     fn of(attach: Attach) -> Fixture {
         let now = clock::monotonic();
         let session = Session::new(verified(attach, Vec::new()), now);
-        Fixture { session, started: now, now, limits: Limits::default(), to_owner: None, close_code: None }
+        Fixture { session, started: now, now, limits: Limits::default(), to_owner: None, close_code: None, has_free_slot: true }
     }
 
     /// Creates a session whose hello lists these deliveries as open.
@@ -62,7 +63,8 @@ impl Fixture {
 
     fn maintain_with_lease(&mut self, owner: Option<Owner>, lease_left_ms: u64) -> Vec<String> {
         let mut output = Output::default();
-        let observed = ShardObservation { owner, lease_left: Duration::from_millis(lease_left_ms), now: self.now, limits: &self.limits };
+        let (lease_left, has_free_slot) = (Duration::from_millis(lease_left_ms), self.has_free_slot);
+        let observed = ShardObservation { owner, lease_left, now: self.now, limits: &self.limits, admits: &|_| has_free_slot };
         self.to_owner = self.session.maintain(&observed, &mut output);
         self.client_messages(output)
     }
@@ -494,4 +496,56 @@ fn attach_includes_hello_delay() {
 fn idle_session_is_small() {
     let bytes = std::mem::size_of::<Session>();
     assert!(bytes <= 512, "{bytes} bytes");
+}
+
+#[test]
+fn hello_that_gets_no_turn_is_given_a_time_to_retry() {
+    let mut fixture = Fixture { has_free_slot: false, ..Fixture::new(&[]) };
+    fixture.maintain(Some(owner(ME, 1)));
+    assert_eq!((fixture.session.attach_progress(), &fixture.to_owner), (AttachProgress::Waiting, &None));
+    fixture.now = fixture.session.due(&fixture.limits).unwrap();
+    assert_eq!(fixture.now - fixture.started, Duration::from_millis(fixture.limits.request_timeout_ms / 2));
+    fixture.maintain(Some(owner(ME, 1)));
+    assert_eq!(fixture.close_code, Code::RateLimited.meaning().close);
+    assert!((1_000..5_000).contains(&fixture.session.turn_away().after_ms));
+}
+
+#[test]
+fn holder_that_waits_for_its_turn_still_loses_its_lease() {
+    let mut fixture = Fixture { has_free_slot: false, ..Fixture::welcomed(&["a"]) };
+    assert_eq!(fixture.maintain_with_lease(Some(owner(OTHER, 2)), 3_000), [""; 0]);
+    assert_eq!(fixture.session.due(&fixture.limits), Some(fixture.started + Duration::from_secs(3)));
+    fixture.at(3_000);
+    assert_eq!(fixture.maintain(Some(owner(OTHER, 2))).len(), 1);
+    assert!(!fixture.session.is_holding() && fixture.to_owner.is_none());
+}
+
+#[test]
+fn only_a_renewal_for_the_same_owner_needs_no_turn() {
+    for (term, is_sent) in [(1, true), (2, false)] {
+        let mut fixture = Fixture { has_free_slot: false, ..Fixture::welcomed(&[]) };
+        fixture.session.renew((Tags::default(), 77), fixture.now);
+        fixture.maintain(Some(owner(ME, term)));
+        assert_eq!(fixture.to_owner.is_some(), is_sent);
+    }
+}
+
+#[test]
+fn early_welcome_ends_the_turn() {
+    let mut fixture = Fixture::new(&[]);
+    fixture.maintain(Some(owner(ME, 1)));
+    assert_eq!(fixture.session.attach_progress(), AttachProgress::InFlight);
+    let Item::Welcome { window, at, .. } = welcome() else { unreachable!() };
+    fixture.take(vec![Item::EarlyWelcome { window, at }]);
+    assert_eq!(fixture.session.attach_progress(), AttachProgress::Accepted);
+}
+
+#[test]
+fn visitor_cannot_claim_a_higher_priority_than_a_new_user() {
+    use crate::runtime::admission::attaches::Priority::{Ack, Hello, Holder, VisitorHello};
+    for (is_visitor, expected) in [(false, [Hello, Holder, Ack]), (true, [VisitorHello, Hello, Hello])] {
+        let new = Attach { is_visitor, ..attach("phone", 1) };
+        let hellos = [new.clone(), Attach { open: vec![key("a")], ..new.clone() }, Attach { acks: vec![ack("a")], ..new }];
+        assert_eq!(hellos.map(|hello| Fixture::of(hello).session.priority()), expected);
+    }
 }

@@ -1,5 +1,6 @@
 //! Tests of sessions and user actors together, with local and remote owners.
 
+mod admission;
 mod holders;
 
 use super::*;
@@ -15,7 +16,6 @@ use crate::ledger::model::ids::EdgeId;
 use crate::ledger::model::limits::Settings;
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::targeting::tags::Tags;
-use crate::session::edge::schedule::REATTACHES_MAX;
 use crate::session::edge::session::ClientRequest;
 use crate::session::limits::Limits;
 use crate::session::messages::{AttachRefused, Attempt, DeviceMessage, Item, NewToken};
@@ -205,29 +205,6 @@ async fn session_follows_owner_to_other_node_and_back() {
 fn sent_attaches(node: &TestNode) -> Vec<Attempt> {
     let of = |(_, message)| if let SessionMessage::ToOwner(ToOwner::Attach { attempt, .. }) = message { Some(attempt) } else { None };
     node.peers.take().into_iter().filter_map(of).collect()
-}
-
-#[actix_web::test]
-async fn idle_sessions_reattach_in_turns() {
-    const COUNT: usize = 2 * REATTACHES_MAX + 5;
-    tokio::time::pause();
-    let node = TestNode::new(FakeLedger::new(|command| Some(Ok(success(command)))));
-    let sessions: Vec<_> = (1..=COUNT as u64 + 1).map(|number| node.connect(attach(&format!("d{number}"), number))).collect();
-    until("all are welcomed", || sessions.iter().all(|(outbox, _)| outbox.kinds() == ["welcome"])).await;
-    node.registry.dispatch_effects(vec![effect(connection(1), offer("a", Scope::User, 5))]);
-    until("one holds a delivery", || sessions[0].0.kinds().len() == 2).await;
-
-    node.registry.disowned(SHARD);
-    node.owners.set(Some(owner(OTHER, 2)));
-    for (turn, expected) in [REATTACHES_MAX + 1, REATTACHES_MAX, 5, 0].into_iter().enumerate() {
-        tokio::time::sleep(Duration::from_millis(50)).await;
-        let attempts = sent_attaches(&node);
-        assert_eq!(attempts.len(), expected);
-        assert_eq!(attempts.iter().any(|attempt| attempt.connection == connection(1)), turn == 0, "a holder does not wait");
-        for attempt in attempts {
-            node.sessions.take(ToEdge { attempt, shard: SHARD, term: 2, items: vec![Item::Resumed] });
-        }
-    }
 }
 
 #[actix_web::test]

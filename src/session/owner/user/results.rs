@@ -11,6 +11,7 @@ use crate::ledger::model::command::{By, Departure, Key, Visibility};
 use crate::ledger::model::ids::{ConnectionId, DeviceId};
 use crate::ledger::model::reply::{AckReply, AttachReply, Reply};
 use crate::ledger::{Applied, Command};
+use crate::runtime;
 use crate::session::messages::{AttachRefused, Attempt, Hold, Item};
 use crate::session::owner::work::StepOutput;
 use crate::session::owner::work::{AttachResponse, CommandResult, PostingDevice, ReplyTo};
@@ -112,7 +113,7 @@ impl User {
     /// Forwards a command that was in flight during a merge. Its connection has ended, so the result is discarded.
     fn forward_command(&self, forwarded: Command) {
         if let Some(users) = self.shared.cluster_users.users() {
-            actix_rt::spawn(async move { users.call(forwarded).await.map(drop) });
+            runtime::spawn_local(async move { users.call(forwarded).await.map(drop) });
         }
     }
 

@@ -8,6 +8,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use crate::runtime;
 use crate::util::clock;
 
 const INTERVAL: Duration = Duration::from_millis(40);
@@ -113,7 +114,9 @@ impl Overload {
     /// Measures how long a task waits for the calling HTTP thread. When these threads cannot keep up, the shards still do.
     pub(crate) fn measure_thread(self: &Arc<Self>) {
         let (overload, spawned_at) = (Arc::clone(self), clock::monotonic());
-        actix_rt::spawn(async move { overload.state().interval.thread_wait.add(clock::monotonic().saturating_duration_since(spawned_at)) });
+        runtime::spawn_local(
+            async move { overload.state().interval.thread_wait.add(clock::monotonic().saturating_duration_since(spawned_at)) },
+        );
     }
 
     pub fn level(&self) -> Level {

@@ -16,11 +16,9 @@ const STEPS_MAX: f64 = 8.0;
 const SPEED_UP: f64 = 1.1;
 const SLOW_DOWN: f64 = 0.7;
 /// The delay that a sweep may add to a command.
-const ADDED_DELAY_MAX: Duration = Duration::from_micros(4_500);
+pub(crate) const ADDED_DELAY_MAX: Duration = Duration::from_micros(4_500);
 /// Commands and sweeps count as over after a gap of this length.
 const IDLE_AFTER: Duration = Duration::from_secs(1);
-/// How long a shard remembers its fastest commit.
-const FASTEST_FOR: Duration = Duration::from_secs(10);
 
 /// The speed of all sweeps on a node.
 #[derive(Default)]
@@ -67,21 +65,6 @@ fn is_recent(moment: Instant) -> bool {
     clock::monotonic() < moment + IDLE_AFTER
 }
 
-/// A shard's fastest recent commit, which estimates the time that its disks and network need.
-#[derive(Default)]
-pub(crate) struct FastestCommit(Option<(Duration, Instant)>);
-
-impl FastestCommit {
-    /// Records a commit, and returns the delay above which a command is late. That allows for one entry before the
-    /// command's own.
-    pub fn record(&mut self, commit_time: Duration) -> Duration {
-        let now = clock::monotonic();
-        let faster = self.0.filter(|(fastest, at)| *fastest < commit_time && now < *at + FASTEST_FOR);
-        let (fastest, _) = self.0.insert(faster.unwrap_or((commit_time, now)));
-        2 * *fastest + ADDED_DELAY_MAX
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use tokio::time::sleep;
@@ -125,14 +108,5 @@ mod tests {
         sleep(2 * DELAY_MAX).await;
         (0..20).for_each(|_| rate.record_command(since, DELAY_MAX));
         assert_eq!((rate.start_entry(), rate.pause_after(DELAY_MAX)), (1, Duration::ZERO));
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn allowed_delay_follows_a_disk_that_stays_slow() {
-        let (mut fastest, fast, slow) = (FastestCommit::default(), Duration::from_millis(1), Duration::from_millis(20));
-        fastest.record(fast);
-        assert_eq!(fastest.record(slow), 2 * fast + ADDED_DELAY_MAX);
-        sleep(FASTEST_FOR).await;
-        assert_eq!(fastest.record(slow), 2 * slow + ADDED_DELAY_MAX);
     }
 }

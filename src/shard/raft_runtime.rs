@@ -12,6 +12,7 @@ use openraft::OptionalSend;
 use openraft::async_runtime::{AsyncRuntime, Instant as _};
 use openraft_rt_tokio::TokioRuntime;
 
+use crate::runtime;
 use crate::util::clock;
 use crate::util::rng::{SharedRng, rng};
 
@@ -34,7 +35,7 @@ type Moment = <Tokio as AsyncRuntime>::Instant;
 
 /// Tokio's runtime with an aligned `timeout_at`.
 #[derive(Debug)]
-pub struct Runtime(Tokio);
+pub struct RaftRuntime(Tokio);
 
 /// Returns the first tick at or after `deadline`.
 fn next_tick(deadline: Moment) -> Moment {
@@ -57,7 +58,7 @@ fn aligned_deadline(deadline: Moment, first: Moment, interval: Duration) -> Mome
     deadline + Duration::from_micros(u64::try_from(interval.as_micros() - late_us).unwrap_or_default())
 }
 
-impl AsyncRuntime for Runtime {
+impl AsyncRuntime for RaftRuntime {
     type JoinError = <Tokio as AsyncRuntime>::JoinError;
     type JoinHandle<T: OptionalSend + 'static> = <Tokio as AsyncRuntime>::JoinHandle<T>;
     type Sleep = <Tokio as AsyncRuntime>::Sleep;
@@ -75,7 +76,8 @@ impl AsyncRuntime for Runtime {
         T: Future + OptionalSend + 'static,
         T::Output: OptionalSend + 'static,
     {
-        Tokio::spawn(future)
+        // `RaftGroup::run` starts openraft on the consensus lane.
+        runtime::spawn_here(future)
     }
 
     fn sleep(duration: Duration) -> Self::Sleep {
@@ -105,7 +107,7 @@ impl AsyncRuntime for Runtime {
     }
 
     fn new(threads: usize) -> Self {
-        Runtime(Tokio::new(threads))
+        RaftRuntime(Tokio::new(threads))
     }
 
     fn block_on<F, T>(&mut self, future: F) -> T
