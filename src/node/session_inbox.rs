@@ -1,4 +1,5 @@
-//! Moves the session messages and calls of other nodes from the consensus lane, which reads the links, to the apply lane.
+//! Moves the session messages and calls of other nodes from the consensus lane, which reads the links, to the apply
+//! lane.
 //!
 //! The messages of one node keep their order, also relative to the end of its link.
 

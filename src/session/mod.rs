@@ -14,8 +14,8 @@
 //!
 //! # A failover
 //!
-//! 1. The shard elects a leader. `shard::timeouts` has the times. Until a new owner is known, an edge keeps its clients'
-//!    acks, and their deliveries stay on screen.
+//! 1. The shard elects a leader. `shard::timeouts` has the times. Until a new owner is known, an edge keeps its
+//!    clients' acks, and their deliveries stay on screen.
 //! 2. The new leader commits `Takeover`, which gives every device a new lease in the ledger. Its next node heartbeat
 //!    tells the edges that it is the owner.
 //! 3. Each edge queues the shard's sessions in `runtime::admission::attaches`: first those with acks, then those that
@@ -23,12 +23,12 @@
 //! 4. In its turn, a session sends an attach with its pending acks and the deliveries that its client holds.
 //! 5. The owner applies the acks and then the attach. The ledger responds with only what the connection has missed.
 //!
-//! The edge withdraws a held delivery if step 5 has not happened when the old owner's lease ends. That lease ends before
-//! the one of step 2, so two devices never hold a delivery together.
+//! The edge withdraws a held delivery if step 5 has not happened when the old owner's lease ends. That lease ends
+//! before the one of step 2, so two devices never hold a delivery together.
 //!
-//! An edge drops messages from an earlier attach attempt, another term or an owner whose lease has expired. If the lease
-//! expires or a snooze is confirmed while an attach is in flight, that attach lists deliveries that the client no longer
-//! holds. The edge then attaches again.
+//! An edge drops messages from an earlier attach attempt, another term or an owner whose lease has expired. If the
+//! lease expires or a snooze is confirmed while an attach is in flight, that attach lists deliveries that the client no
+//! longer holds. The edge then attaches again.
 
 pub mod messages;
 pub mod wire;

@@ -36,8 +36,8 @@
 //!
 //! # Invariants
 //!
-//! - openraft runs on the consensus lane, and nothing there takes a ledger's lock. The proposer and the ledger run on the
-//!   apply lane. See [`crate::runtime`].
+//! - openraft runs on the consensus lane, and nothing there takes a ledger's lock. The proposer and the ledger run on
+//!   the apply lane. See [`crate::runtime`].
 //! - One committer performs the log writes of all groups, in order.
 //! - No write is acknowledged before it is synced.
 //! - Data read from disk is verified. Damage is reported and never repaired by guessing.

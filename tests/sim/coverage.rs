@@ -28,6 +28,11 @@ pub fn add(name: &str, value: u64) {
     accumulate(&mut COUNTS.lock().expect("lock poisoned"), name, value);
 }
 
+/// Returns the current value of a counter.
+pub fn get(name: &str) -> u64 {
+    COUNTS.lock().expect("lock poisoned").get(name).copied().unwrap_or(0)
+}
+
 /// Returns the counters of this process and resets them.
 pub fn take() -> Counts {
     std::mem::take(&mut COUNTS.lock().expect("lock poisoned"))

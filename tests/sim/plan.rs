@@ -8,6 +8,7 @@ pub mod fault;
 pub mod responses;
 pub mod schedule;
 pub mod rules;
+pub mod stalls;
 pub mod triggers;
 pub mod zones;
 
@@ -83,6 +84,7 @@ impl Plan {
         } else {
             faults
         };
+        let faults = schedule::add_stalls(&mut stream(seed, "stalls"), &cluster, safety_ms, faults);
         let population = draw_population(seed, &cluster);
         let responses = responses::draw(&mut stream(seed, "responses"), seed);
         let trigger = triggers::draw(&mut stream(seed, "triggers"), population.users, responses);

@@ -53,9 +53,15 @@ impl ScheduleChecker<'_> {
     /// Asserts that faults which stop a node do not overlap.
     fn check_no_overlap(&mut self, fault: &Fault, at_ms: u64, ends_ms: u64) {
         let machines: Vec<usize> = match fault.kind() {
-            Kind::Crash | Kind::Pause | Kind::Drain | Kind::Wipe | Kind::Remove | Kind::RollBack | Kind::Twin | Kind::ZoneLoss => {
-                fault.machines()
-            }
+            Kind::Crash
+            | Kind::Pause
+            | Kind::Drain
+            | Kind::Wipe
+            | Kind::Remove
+            | Kind::RollBack
+            | Kind::Twin
+            | Kind::ZoneLoss
+            | Kind::Stall => fault.machines(),
             Kind::CrashAll | Kind::Rolling => self.members.keys().copied().collect(),
             _ => Vec::new(),
         };

@@ -24,6 +24,7 @@ use serde::{Deserialize, Serialize};
 use crate::checks::final_checks::{self, Checks, Findings};
 use crate::checks::holders::HolderCheck;
 use crate::checks::planted::{self, PlantedViolation};
+use crate::checks::stalls::StallCheck;
 use crate::clients::users;
 use crate::cluster::fault_injector::FaultInjector;
 use crate::cluster::host::Host;
@@ -33,7 +34,7 @@ use crate::coverage;
 use crate::determinism::trace;
 use crate::network::client_net::ClientNet;
 use crate::network::message::CLIENT_HOST;
-use crate::network::net::Net;
+use crate::network::net::{LINK_MAINTENANCE_US, Net};
 use crate::plan::Plan;
 use crate::runner::child;
 use crate::workloads::backups;
@@ -51,8 +52,6 @@ use crate::workloads::{imports, requests};
 /// The virtual time that each host runs per turn.
 const TICK: Duration = Duration::from_millis(2);
 const TICK_US: u64 = 2_000;
-/// The interval at which the network connects links and times out silent ones.
-const LINK_MAINTENANCE_US: u64 = 10_000;
 /// Virtual time between two progress reports to the parent process.
 const PROGRESS_US: u64 = 100_000;
 /// Virtual time between two comparisons of the holders with the screens.
@@ -95,7 +94,7 @@ pub fn run(plan: Plan, options: Options) -> Report {
     }));
     rng::simulate(plan.seed);
     let mut world = World::new(plan.clone());
-    let mut findings = world.run_until_finished();
+    let mut findings = world.run_until_finished(&plan);
     world.compare_replicas();
     let mut entries = world.history.entries();
     if let Some(findings) = findings.as_mut().filter(|_| plan.has_retention) {
@@ -131,7 +130,7 @@ struct World {
 
 impl World {
     fn new(plan: Plan) -> World {
-        let net = Net::new(plan.cluster.link.clone(), plan.seed ^ 0x6e65_7477);
+        let net = Net::new(&plan.cluster, plan.seed ^ 0x6e65_7477);
         let client_net = ClientNet::new(net.clone());
         let cluster = &plan.cluster;
         let run = Run {
@@ -171,10 +170,12 @@ impl World {
     }
 
     /// Runs the main loop until the final checks are done. Returns `None` after a timeout or a panic.
-    fn run_until_finished(&mut self) -> Option<Findings> {
+    fn run_until_finished(&mut self, plan: &Plan) -> Option<Findings> {
         let mut healed_at_us = None;
         let mut holders = HolderCheck::default();
+        let mut stalls = StallCheck::new(plan);
         loop {
+            stalls.run(&self.context, &self.machines, self.now_us);
             if self.now_us >= self.safety_us && healed_at_us.is_none() {
                 self.injector.heal_all(&mut self.machines, self.now_us, &self.client_host);
                 healed_at_us = Some(self.now_us);

@@ -99,8 +99,8 @@ impl Sessions {
         }
     }
 
-    /// Processes the sessions whose owner changed, whose deadline passed or whose turn has come. Returns the delay until
-    /// the next pass.
+    /// Processes the sessions whose owner changed, whose deadline passed or whose turn has come. Returns the delay
+    /// until the next pass.
     pub(crate) async fn maintain_once(&self) -> Duration {
         let (schedule, now_ms) = (&self.routes.schedule, self.routes.ms(clock::monotonic()));
         let (owners, has_changed) = self.poll_owners();

@@ -135,7 +135,8 @@ impl InFlight {
         self.parked_count > 0
     }
 
-    /// Whether there are entries, and openraft has rejected all of them. Only then can they be submitted again in order.
+    /// Whether there are entries, and openraft has rejected all of them. Only then can they be submitted again in
+    /// order.
     pub fn are_all_parked(&self) -> bool {
         self.has_parked() && self.parked_count == self.entries.len()
     }

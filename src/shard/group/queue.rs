@@ -5,8 +5,8 @@
 //! A command may wait for a tick of the node's [`CommitClock`]. Quiet commands, which no client waits for, always wait
 //! for a later deadline. The first command that is due takes the others along, so the order never changes.
 //!
-//! Most of a commit's cost is per entry. When load slows the commits, the queue therefore *lingers* between two entries,
-//! so that they grow with the load.
+//! Most of a commit's cost is per entry. When load slows the commits, the queue therefore *lingers* between two
+//! entries, so that they grow with the load.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::mem;

@@ -137,7 +137,8 @@ pub(crate) fn raft_config(tuning: &Tuning) -> Result<Arc<Config>, ShardError> {
         election_timeout_min: tuning.election_min_ms,
         election_timeout_max: tuning.election_max_ms,
         enable_pre_vote: Some(true),
-        // `replication::silence` does this instead, because openraft's rule would force an election after a short stall.
+        // `replication::silence` does this instead, because openraft's rule would force an election after a short
+        // stall.
         quorum_loss_probe_interval: None,
         enable_leader_restore: Some(false),
         // A replica gets one append per round trip, so this limits how fast it catches up on small entries. The log

@@ -1,7 +1,8 @@
 //! The traffic between the replicas of one group.
 //!
 //! - Messages (start here): `network` sends, an `endpoint` receives, and `wire` defines the encoding.
-//! - Failure detection: `silence` keeps a node's own stall from causing an election, and quiets a leader without a quorum.
+//! - Failure detection: `silence` keeps a node's own stall from causing an election, and quiets a leader without a
+//!   quorum.
 //! - Batching: `postpone` delays messages that no commit is waiting for. Every follower gets each entry immediately,
 //!   even if the quorum does not need it, so that a stalled follower delays no commit and the third copy does not lag.
 //! - Catching up: `backlog` keeps old entries out of the way of live traffic, and `chunk_size` adapts to the link.

@@ -17,8 +17,8 @@ pub(crate) const SLOW_NODE: usize = 2;
 /// Startup is retried because another process may take a port after it was chosen.
 const ATTEMPTS: usize = 3;
 const START_TIMEOUT: Duration = Duration::from_secs(30);
-/// How long to wait for leaders to be balanced. An unbalanced cluster is still usable. After a kill, leaders return only
-/// once the cluster is calm.
+/// How long to wait for leaders to be balanced. An unbalanced cluster is still usable. After a kill, leaders return
+/// only once the cluster is calm.
 const BALANCE_TIMEOUT: Duration = Duration::from_secs(3);
 const REBALANCE_TIMEOUT: Duration = Duration::from_secs(20);
 

@@ -3,5 +3,6 @@
 pub mod final_checks;
 pub mod holders;
 pub mod majority;
+pub mod stalls;
 pub mod zone_spread;
 pub mod planted;

@@ -153,6 +153,12 @@ impl FaultInjector {
                 machines.pause(node, now_us);
                 self.add(end_us, Action::Resume(node));
             }
+            Fault::Stall { ref nodes, ms, gap_ms } => {
+                for (position, &node) in nodes.iter().enumerate() {
+                    machines.pause(node, now_us);
+                    self.add(now_us + (ms + position as u64 * gap_ms) * 1_000, Action::Resume(node));
+                }
+            }
             Fault::Cut { .. }
             | Fault::CutBoth { .. }
             | Fault::Split { .. }

@@ -170,6 +170,11 @@ impl Machines {
         self.machines.get(index).is_some_and(|machine| machine.host.is_some())
     }
 
+    /// Returns the running processes, without twins.
+    pub fn processes(&self) -> Vec<Address> {
+        self.machines.iter().filter_map(|machine| machine.host.as_ref()).map(|host| host.address).collect()
+    }
+
     /// Returns whether the node is serving and not paused.
     pub fn is_ready(&self, index: usize) -> bool {
         self.machines.get(index).is_some_and(|machine| machine.is_ready && machine.paused_since_us.is_none())

@@ -25,13 +25,13 @@ use engage::interfaces::peers::PeerResponder;
 use engage::ledger::model::ids::EdgeId;
 use engage::node::NodeError;
 use engage::node::core::{CoreInputs, JoinTransport, Joining, NodeCore};
+use engage::runtime::Runtime;
 use engage::session::owner::registry::ActorThread;
 use engage::shard::{Home, RamDisk};
 use engage::util::rng::rng;
 use futures_util::future::LocalBoxFuture;
 use rand::RngExt;
 use serde_json::json;
-use tokio::runtime::Handle;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
 
@@ -246,7 +246,7 @@ async fn start_and_serve(spec: NodeSpec, messages: UnboundedReceiver<Message>) -
         cluster: socket_address(20_000, address.machine),
         home,
         post,
-        runtime: Handle::current(),
+        runtime: Runtime::current(),
         network: &mut |identity, disks| {
             net.register(identity.node_id, address, (run, config.node.name.clone(), Arc::clone(disks)));
             let peers = SimPeers::new(net.clone(), (identity.node_id, address.machine));

@@ -18,6 +18,11 @@ pub const PATHS: &[(&str, u64)] = &[
     ("leader_transferred", 1),
     ("ran_for_ended", 5),
     ("log_truncated", 1),
+    // Stalls that must cause no election: of only some nodes, and longer than the election timeout.
+    ("stall_checked", 12),
+    ("stall_checked_partial", 2),
+    ("stall_checked_long", 2),
+    ("transfer_requested", 1),
     // Clients during faults.
     ("session_attaches_again", 20),
     ("leases_run_out", 1),

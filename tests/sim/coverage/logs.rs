@@ -32,7 +32,7 @@ const COUNTED_MESSAGES: &[(&str, &str)] = &[
     ("learner removed", "replica_removed"),
     ("snapshot transfer failed; retrying", "snapshot_given_up"),
     ("leadership transferred", "leader_transferred"),
-    ("leadership transfer timed out; starting an election", "leader_transfer_failed"),
+    ("leadership transfer timed out; an election follows", "leader_transfer_failed"),
     ("leader process exited; starting an election", "ran_for_ended"),
     ("conflicting log entries truncated", "log_truncated"),
     ("replica wiped", "replica_wiped"),

@@ -13,6 +13,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use engage::cluster::known_disks::KnownDisks;
+use engage::cluster::links::LinkTuning;
 use engage::cluster::links::admission::Admission;
 use engage::interfaces::network::IdentityRejection;
 use engage::interfaces::peers::{Lane, NodeId, PeerError};
@@ -28,10 +29,10 @@ use slow_attaches::SlowAttaches;
 use crate::coverage;
 use crate::determinism::time::now_us;
 use crate::network::message::{Address, CLIENT_HOST, Message, MessageQueue, PeerMessage, SocketId};
-use crate::plan::cluster::LinkPlan;
+use crate::plan::cluster::{ClusterPlan, LinkPlan};
 
-/// A link that is silent for this long is closed.
-const LINK_TIMEOUT_US: u64 = 2_000_000;
+/// The interval at which the network connects links and times out silent ones.
+pub const LINK_MAINTENANCE_US: u64 = 10_000;
 /// The delay between two connection attempts.
 const RETRY_US: std::ops::Range<u64> = 20_000..600_000;
 /// The delay before a node first redials a peer whose link went down.
@@ -57,6 +58,8 @@ pub struct Net(Arc<Mutex<State>>);
 pub struct State {
     pub queue: MessageQueue,
     plan: LinkPlan,
+    /// A node closes a link on which it has received nothing for this long.
+    link_silence_ms: u64,
     rng: StdRng,
     /// The running processes.
     peers: BTreeMap<Process, Peer>,
@@ -105,8 +108,9 @@ struct Link {
 
 #[derive(Default)]
 struct LinkDirection {
-    /// When this direction became blocked. Messages wait in `held` until it is open again.
-    silent_since_us: Option<u64>,
+    /// How long the receiver has been running since this direction became silent.
+    silent_us: u64,
+    /// The messages that wait until this direction is open again.
     held: VecDeque<(Lane, Message)>,
     /// `None` if the bandwidth is unlimited.
     bottleneck: Option<Bottleneck<(Lane, Message)>>,
@@ -115,10 +119,11 @@ struct LinkDirection {
 }
 
 impl Net {
-    pub fn new(plan: LinkPlan, seed: u64) -> Net {
+    pub fn new(cluster: &ClusterPlan, seed: u64) -> Net {
         Net(Arc::new(Mutex::new(State {
             queue: MessageQueue::default(),
-            plan,
+            plan: cluster.link.clone(),
+            link_silence_ms: cluster.link_silence_ms(),
             rng: StdRng::seed_from_u64(seed),
             peers: BTreeMap::new(),
             links: BTreeMap::new(),
@@ -138,19 +143,20 @@ impl Net {
 
     /// Adds a process that has just started.
     pub fn register(&self, node: NodeId, address: Address, (run, name, disks): (EdgeId, String, Arc<KnownDisks>)) {
+        let mut state = self.state();
         let peer = Peer {
             address,
             run,
             name,
             disks,
-            admission: Admission::default(),
+            admission: Admission::new(LinkTuning { silent_ms: state.link_silence_ms, ..LinkTuning::default() }),
             dialing_since_us: now_us(),
             is_listening: false,
             known_nodes: BTreeSet::new(),
             removed_nodes: BTreeSet::new(),
             linked: BTreeMap::new(),
         };
-        self.state().peers.insert((node, address.machine), peer);
+        state.peers.insert((node, address.machine), peer);
     }
 
     pub fn add_known_node(&self, me: Process, node: NodeId) {
@@ -270,7 +276,7 @@ impl Net {
             for pair in pairs {
                 let other = if pair.0 == process { pair.1 } else { pair.0 };
                 state.unlink(pair);
-                let after_us = if is_powered { state.delay_us(machine, machine) } else { LINK_TIMEOUT_US };
+                let after_us = if is_powered { state.delay_us(machine, machine) } else { state.link_silence_ms * 1_000 };
                 state.notify_link_down(other, process.0, now_us() + after_us);
                 if is_powered {
                     state.notify_exited(other, process, now_us() + after_us);
@@ -286,7 +292,12 @@ impl Net {
         }
     }
 
-    /// Closes silent links, connects new ones and refills socket buffers. Must be called every few milliseconds.
+    /// Returns whether the machine `survivor` has yet to notice that its link to the machine `crashed` is dead.
+    pub fn has_half_open_link(&self, survivor: usize, crashed: usize) -> bool {
+        self.state().half_open_links.iter().any(|((process, _), link)| process.1 == survivor && link.machine == crashed)
+    }
+
+    /// Closes silent links, connects new ones and refills socket buffers. Must be called every [`LINK_MAINTENANCE_US`].
     pub fn maintain_links(&self) {
         let mut state = self.state();
         state.close_silent_links();
@@ -372,7 +383,6 @@ impl State {
         let message = Message::Peer { link: number, from: me.0, payload };
         let direction = &mut link.directions[usize::from(me > to)];
         if !direction.held.is_empty() || self.faults.is_silent(me.1, to.1) {
-            direction.silent_since_us.get_or_insert(now_us());
             direction.held.push_back((lane, message));
             return Ok(number);
         }
@@ -467,17 +477,16 @@ impl State {
                 let is_silent = self.faults.is_silent(from, to);
                 let Some(link) = self.links.get_mut(&pair) else { break };
                 let direction = &mut link.directions[index];
-                match (is_silent, direction.silent_since_us) {
-                    (true, None) => direction.silent_since_us = Some(now_us()),
-                    (true, Some(since_us)) => is_timed_out |= now_us().saturating_sub(since_us) > LINK_TIMEOUT_US,
-                    (false, Some(_)) => {
-                        direction.silent_since_us = None;
-                        let ends = if index == 0 { pair } else { (pair.1, pair.0) };
-                        for (lane, message) in std::mem::take(&mut direction.held) {
-                            self.schedule(ends, lane, message);
-                        }
+                if !is_silent {
+                    direction.silent_us = 0;
+                    let ends = if index == 0 { pair } else { (pair.1, pair.0) };
+                    for (lane, message) in std::mem::take(&mut direction.held) {
+                        self.schedule(ends, lane, message);
                     }
-                    (false, None) => {}
+                } else if !self.faults.paused.contains(&to) {
+                    // A node's own stall does not count against its peers.
+                    direction.silent_us += LINK_MAINTENANCE_US;
+                    is_timed_out |= direction.silent_us > self.link_silence_ms * 1_000;
                 }
             }
             if is_timed_out {

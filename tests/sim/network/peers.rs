@@ -10,8 +10,13 @@ use engage::interfaces::network::{IdentityRejection, LinkWatch, Network};
 use engage::interfaces::peers::{Lane, NodeId, PeerError, PeerResponder, Peers, Serve, Service};
 use tokio::sync::{oneshot, watch};
 
+use crate::coverage;
 use crate::network::message::{Message, PeerMessage};
 use crate::network::net::{Net, Process};
+
+/// The position of a Raft request's kind, and the kind of a leadership transfer. See `src/shard/replication/wire.rs`.
+const RAFT_KIND_OFFSET: usize = 3;
+const RAFT_KIND_TRANSFER: u8 = 4;
 
 pub struct SimPeers {
     net: Net,
@@ -112,6 +117,10 @@ impl Peers for SimPeers {
     }
 
     async fn ask(&self, to: NodeId, lane: Lane, service: Service, body: Bytes, timeout: Duration) -> Result<Bytes, PeerError> {
+        // The logs miss a transfer that is cancelled or that another node wins.
+        if service == Service::Raft && body.get(RAFT_KIND_OFFSET) == Some(&RAFT_KIND_TRANSFER) {
+            coverage::count("transfer_requested");
+        }
         let (sender, receiver) = oneshot::channel();
         let id = {
             let mut inner = self.inner();

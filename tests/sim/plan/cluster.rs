@@ -1,7 +1,10 @@
 //! The part of a plan that sets the cluster's size, configuration and latencies.
 
+use std::time::Duration;
+
 use engage::config::COMMIT_DELAY_MAX_MS;
 use engage::ledger::model::limits::Overflow;
+use engage::shard::timeouts::link_silence;
 use rand::RngExt;
 use rand::rngs::StdRng;
 use serde::Serialize;
@@ -72,6 +75,12 @@ impl ClusterPlan {
     pub fn has_tight_buffer(&self) -> bool {
         self.buffer_deliveries < 20
     }
+
+    /// Returns the silence after which a node closes a link.
+    #[must_use]
+    pub fn link_silence_ms(&self) -> u64 {
+        u64::try_from(link_silence(Duration::from_millis(self.lease_ms)).as_millis()).expect("the silence fits in a u64")
+    }
 }
 
 /// The maximum length of a window that is meant to close during a run.
@@ -83,7 +92,7 @@ pub fn draw(rng: &mut StdRng) -> ClusterPlan {
     let nodes = (0..count).map(|machine| draw_node(rng, memory == Some(machine))).collect();
     // Elections must be much shorter than leases. Otherwise every failover would look like a lost edge.
     let (heartbeat_ms, election_min_ms, election_max_ms) =
-        [(50, 150, 250), (100, 300, 500), (100, 300, 500), (150, 500, 800)][rng.random_range(0..4)];
+        [(50, 150, 250), (100, 300, 500), (100, 500, 750), (150, 500, 800)][rng.random_range(0..4)];
     let is_short = rng.random_ratio(3, 4);
     let window_ms = if is_short { rng.random_range(20_000..=SHORT_WINDOW_MS) } else { 24 * 3_600_000 };
     let carry_ms = if is_short { rng.random_range(5_000..=15_000) } else { 6 * 3_600_000 };

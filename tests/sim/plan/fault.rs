@@ -90,6 +90,9 @@ pub enum Fault {
     ZoneLoss { nodes: Vec<MachineIndex>, ms: u64, is_partition: bool },
     /// Breaks all links once. The re-attaches of holders then reach their owners only when the fault ends.
     SlowAttach { ms: u64 },
+    /// Freezes the nodes at the same moment. After `ms` they resume in this order, `gap_ms` apart, and their clocks
+    /// catch up.
+    Stall { nodes: Vec<MachineIndex>, ms: u64, gap_ms: u64 },
 }
 
 /// The kind of a fault, for coverage counters and for `--only` and `--without`.
@@ -120,10 +123,11 @@ pub enum Kind {
     Twin,
     ZoneLoss,
     SlowAttach,
+    Stall,
 }
 
 impl Kind {
-    pub const ALL: [Kind; 23] = [
+    pub const ALL: [Kind; 24] = [
         Kind::Crash,
         Kind::CrashAll,
         Kind::Pause,
@@ -147,6 +151,7 @@ impl Kind {
         Kind::Twin,
         Kind::ZoneLoss,
         Kind::SlowAttach,
+        Kind::Stall,
     ];
 
     /// Returns the name of the coverage counter.
@@ -176,6 +181,7 @@ impl Kind {
             Kind::Twin => "fault_twin",
             Kind::ZoneLoss => "fault_zone_loss",
             Kind::SlowAttach => "fault_slow_attach",
+            Kind::Stall => "fault_stall",
         }
     }
 }
@@ -213,6 +219,7 @@ impl Fault {
             Fault::Twin { .. } => Kind::Twin,
             Fault::ZoneLoss { .. } => Kind::ZoneLoss,
             Fault::SlowAttach { .. } => Kind::SlowAttach,
+            Fault::Stall { .. } => Kind::Stall,
         }
     }
 
@@ -238,6 +245,7 @@ impl Fault {
             | Fault::SlowAttach { ms }
             | Fault::Twin { ms, .. } => *ms,
             Fault::Rolling { each_ms, nodes, .. } => each_ms * *nodes as u64,
+            Fault::Stall { nodes, ms, gap_ms } => ms + gap_ms * nodes.len().saturating_sub(1) as u64,
             Fault::BreakLink { .. } | Fault::DropClients { .. } | Fault::ClockJump { .. } | Fault::Join | Fault::Remove { .. } => 0,
         }
     }
@@ -261,7 +269,7 @@ impl Fault {
             | Fault::Wipe { node, .. } => vec![*node],
             Fault::Cut { from, to, .. } => vec![*from, *to],
             Fault::CutBoth { a, b, .. } | Fault::BreakLink { a, b } => vec![*a, *b],
-            Fault::Split { side: nodes, .. } | Fault::ZoneLoss { nodes, .. } => nodes.clone(),
+            Fault::Split { side: nodes, .. } | Fault::ZoneLoss { nodes, .. } | Fault::Stall { nodes, .. } => nodes.clone(),
             Fault::Partial { bridge, .. } => vec![*bridge],
             Fault::CrashAll { .. } | Fault::Join | Fault::Rolling { .. } | Fault::SlowAttach { .. } => Vec::new(),
         }

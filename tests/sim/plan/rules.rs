@@ -73,7 +73,7 @@ pub fn exclusive_scope(fault: &Fault) -> Option<Option<MachineIndex>> {
     match fault {
         Fault::Crash { node, .. } | Fault::Pause { node, .. } | Fault::Drain { node, .. } | Fault::Wipe { node, .. } => Some(Some(*node)),
         Fault::Remove { node } | Fault::RollBack { node, .. } | Fault::Twin { node, .. } => Some(Some(*node)),
-        Fault::CrashAll { .. } | Fault::Rolling { .. } | Fault::ZoneLoss { .. } => Some(None),
+        Fault::CrashAll { .. } | Fault::Rolling { .. } | Fault::ZoneLoss { .. } | Fault::Stall { .. } => Some(None),
         _ => None,
     }
 }

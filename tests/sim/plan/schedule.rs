@@ -6,10 +6,13 @@ use rand::rngs::StdRng;
 use super::cluster::ClusterPlan;
 use super::fault::{Direction, Fault, Kind, MachineIndex, TimedFault};
 use super::rules::{self, FIRST_MS};
+use super::stalls;
 use super::zones::zone_of;
 
 /// The number of attempts to fit each fault into the schedule.
 const ATTEMPTS_MAX: usize = 6;
+/// Likewise for a stall that needs a gap between the other faults.
+const ISOLATED_ATTEMPTS_MAX: usize = 100;
 
 /// Sets of weighted fault kinds, of which each run uses one. A focused run reaches deeper states than an even mix.
 const THEMES: &[&[(Kind, u32)]] = &[
@@ -133,6 +136,26 @@ pub fn add_slow_attach(rng: &mut StdRng, cluster: &ClusterPlan, safety_ms: u64, 
     with_fault(cluster, safety_ms, &faults, TimedFault { at_ms, fault: Fault::SlowAttach { ms } }).unwrap_or(faults)
 }
 
+/// Adds a stall that must cause no election, if the other faults leave a gap for it. Half of the runs also get a stall
+/// that may overlap other faults.
+pub fn add_stalls(rng: &mut StdRng, cluster: &ClusterPlan, safety_ms: u64, faults: Vec<TimedFault>) -> Vec<TimedFault> {
+    let hot_spots_ms: Vec<u64> = faults.iter().map(|timed| timed.at_ms).chain([rules::CATCH_UP_MS]).collect();
+    let mut draft = Draft { rng, cluster, safety_ms, hot_spots_ms, faults };
+    draft.try_add_if(Kind::Stall, ISOLATED_ATTEMPTS_MAX, |faults, stall| {
+        let stalls_all = stall.fault.machines().len() == rules::available_machines(cluster, faults, stall.at_ms, stall.at_ms).len();
+        let is_isolated = stall.at_ms >= rules::CATCH_UP_MS && !faults.iter().any(|other| stalls::are_near(stall, other));
+        is_isolated && (stalls_all || stalls::is_short(cluster, &stall.fault))
+    });
+    if draft.rng.random_ratio(1, 2) {
+        // The checks of these faults need running nodes.
+        let is_checked = |timed: &&TimedFault| matches!(timed.fault.kind(), Kind::RollBack | Kind::Twin | Kind::SlowAttach | Kind::Stall);
+        draft.try_add_if(Kind::Stall, ATTEMPTS_MAX, |faults, stall| {
+            !faults.iter().filter(is_checked).any(|other| stalls::are_near(stall, other))
+        });
+    }
+    draft.faults
+}
+
 /// Returns the schedule with one more fault, if the rules allow that.
 fn with_fault(cluster: &ClusterPlan, safety_ms: u64, faults: &[TimedFault], added: TimedFault) -> Option<Vec<TimedFault>> {
     let mut faults = faults.to_vec();
@@ -167,10 +190,18 @@ impl Draft<'_> {
 
     /// Adds a fault of this kind, if the rules allow one.
     fn try_add(&mut self, kind: Kind) {
-        for _ in 0..ATTEMPTS_MAX {
+        self.try_add_if(kind, ATTEMPTS_MAX, |_, _| true);
+    }
+
+    /// Like [`Draft::try_add`], but `fits` must also accept the fault. It gets the schedule so far.
+    fn try_add_if(&mut self, kind: Kind, attempts_max: usize, fits: impl Fn(&[TimedFault], &TimedFault) -> bool) {
+        for _ in 0..attempts_max {
             let at_ms = self.draw_start_ms();
             let Some(fault) = self.draw_fault(kind, at_ms) else { continue };
-            if let Some(faults) = with_fault(self.cluster, self.safety_ms, &self.faults, TimedFault { at_ms, fault }) {
+            let timed = TimedFault { at_ms, fault };
+            if fits(&self.faults, &timed)
+                && let Some(faults) = with_fault(self.cluster, self.safety_ms, &self.faults, timed)
+            {
                 self.faults = faults;
                 return;
             }
@@ -216,6 +247,10 @@ impl Draft<'_> {
             Kind::SlowDisk => Fault::SlowDisk { node, ms, sync_ms: self.rng.random_range(10..=1_000) },
             Kind::ClockJump => Fault::ClockJump { node, by_ms: self.draw_jump() },
             Kind::SlowAttach => Fault::SlowAttach { ms },
+            Kind::Stall => {
+                let nodes = if self.rng.random_ratio(1, 2) { available } else { self.draw_side(&available) };
+                stalls::draw(self.rng, self.cluster, nodes)
+            }
             Kind::Join => Fault::Join,
             Kind::Drain => Fault::Drain { node, ms: ms.max(2_000) },
             Kind::Remove => Fault::Remove { node },

@@ -178,7 +178,7 @@ async fn check_restore(file: &[u8], plan: &Plan, confirmed: &[Value], archived: 
     std::fs::write(&path, file).expect("the backup can be written");
     backup::restore(&path, &config, |_| {}).map_err(|error| error.to_string())?;
 
-    let (status, net) = (Rc::new(RefCell::new(Status::default())), Net::new(plan.cluster.link.clone(), plan.seed));
+    let (status, net) = (Rc::new(RefCell::new(Status::default())), Net::new(&plan.cluster, plan.seed));
     let (address, disk) = (Address { machine: 0, run: 1 }, RamDisk::default());
     let spec = NodeSpec { address, config, disk, joins: false, keep_log_bytes: 0, lone_copy: None, net, status: Rc::clone(&status) };
     let (inbox, messages) = tokio::sync::mpsc::unbounded_channel();

@@ -110,7 +110,9 @@ impl Machines {
         if !self.machines[index].status.borrow().serves_alone {
             return;
         }
-        let is_member = |other: usize| other != index && self.is_ready(other) && !self.is_cut(other);
+        // A member does not dial while it still has a link to the crashed process.
+        let is_dialing = |other: usize| !self.is_cut(other) && !self.net.has_half_open_link(other, index);
+        let is_member = |other: usize| other != index && self.is_ready(other) && is_dialing(other);
         let is_reachable = !self.is_cut(index) && (0..self.machines.len()).any(is_member);
         let machine = &mut self.machines[index];
         let Some(rollback) = &mut machine.rollback else { return };
