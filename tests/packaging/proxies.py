@@ -6,6 +6,7 @@
 Everything runs on loopback, with Debian's nginx and haproxy. Each publish must be taken, shown to its device and confirmed, and it says how many had to be sent twice by the publisher.
 300 more devices must all be back in the end, and it says how long they were away.
 Devices use the public port, which must forward only the page's public routes. Publishers use the internal port.
+A POST that has reached a node must be sent again only if it is a publish.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ import contextlib
 import fnmatch
 import functools
 import http.client
+import http.server
 import json
 import pathlib
 import re
@@ -64,6 +66,8 @@ MORE_PRIVATE_PATHS = [
     "/console/%2E./s/nps",
     "/v1/users/ann%2F..%2f..%2F..%2Fs",
 ]
+PUBLISH_PATHS = ["/v1/users/ann/engagements", "/v1/engagements?dry_run=false"]
+EVENT_PATHS = ["/v1/users/ann/events", "/v1/users/engagements/events", "/v1/batch"]
 
 
 def documented(language: str) -> str:
@@ -204,6 +208,42 @@ def check_public_routes(proxy: Proxy) -> list[str]:
     return failures
 
 
+def check_retries(name: str, folder: pathlib.Path) -> list[str]:
+    """Sends POSTs to stand-ins for the nodes that return 503. Only a publish may reach more than one of them."""
+    received: list[str] = []
+
+    class Unavailable(http.server.BaseHTTPRequestHandler):
+        def do_GET(self) -> None:
+            self.send_response(200)
+            self.end_headers()
+
+        def do_POST(self) -> None:
+            self.rfile.read(int(self.headers["Content-Length"]))
+            received.append(self.path)
+            self.send_response(503)
+            self.end_headers()
+
+        def log_message(self, format: str, *args: object) -> None:
+            pass
+
+    folder.mkdir()
+    with contextlib.ExitStack() as stack:
+        servers = [stack.enter_context(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Unavailable)) for _ in range(3)]
+        for server in servers:
+            threading.Thread(target=server.serve_forever, daemon=True).start()
+            stack.callback(server.shutdown)
+        proxy = Proxy(name, folder, [server.server_port for server in servers])
+        proxy.start()
+        stack.callback(proxy.end)
+        nodes.wait_for(f"{name} does not start", lambda: nodes.get(proxy.internal_port, "/readyz")[0] == 200, 20)
+        for path in PUBLISH_PATHS + EVENT_PATHS:
+            nodes.get(proxy.internal_port, path, method="POST", body={})
+        nodes.get(proxy.public_port, "/v1/messages", method="POST", body={})
+    wrong = [path for path in PUBLISH_PATHS if received.count(path) < 2]
+    wrong += [path for path in (*EVENT_PATHS, "/v1/messages") if received.count(path) != 1]
+    return [f"{name}: POST {path} was sent {received.count(path)} times" for path in wrong]
+
+
 def is_settled(proxy: Proxy, user: str, id: str) -> bool:
     return str(nodes.call(proxy.internal_port, f"/v1/users/{user}/engagements/{id}")["state"]) == "completed"
 
@@ -252,6 +292,7 @@ def main() -> int:
         crowds = [(proxy, *stack.enter_context(going_through(proxy, folder, three[0].env))) for proxy in proxies]
         for proxy in proxies:
             failures += check_public_routes(proxy)
+            failures += check_retries(proxy.name, folder / f"{proxy.name}-retries")
         time.sleep(1)
         for node in three:
             assert node.stop() == 0, node.said()
