@@ -19,7 +19,7 @@ test("the funnel counts the users who never found a stop's target", async (t) =>
   nodes.push(node.url, node.url.replace("http", "ws"));
   const putTour = (id, stops) => {
     const engagement = { steps: stops.length, settle_on: "completed" };
-    return putCampaign(node.api, id, { kind: "tour", stops }, { engagement });
+    return putCampaign(node.api, id, { kind: "tour", if_missing: "wait", stops }, { engagement });
   };
   const expectTotals = (id, expected) =>
     until(`${id} has ${expected}`, async () => {

@@ -191,7 +191,7 @@ for (const [name, tour] of Object.entries(REACHABLE)) {
 }
 
 test("a half-finished tour returns to the page of an earlier stop", async () => {
-  await open({ kind: "tour", stops: [{ ...WELCOME, where: "/reports" }, EXPORT] });
+  await open({ kind: "tour", if_missing: "wait", stops: [{ ...WELCOME, where: "/reports" }, EXPORT] });
   await click("Feedback");
   await click("Next");
   await heading("Export here").waitFor();
@@ -204,7 +204,7 @@ test("a half-finished tour returns to the page of an earlier stop", async () => 
 
 const UNREACHABLE = {
   "a wildcard page": { where: "/reports/*", stops: [EXPORT] },
-  "a wildcard page after a welcome card": { where: "/reports/*", stops: [WELCOME, EXPORT] },
+  "a wildcard page after a welcome card": { where: "/reports/*", if_missing: "wait", stops: [WELCOME, EXPORT] },
   "a missing target": { stops: [EXPORT] },
 };
 

@@ -199,6 +199,15 @@ for (const [name, show, hide, inside] of [
   });
 }
 
+test("a tour without if_missing stays visible at a missing target", async () => {
+  const page = await open([WELCOME, LATE, LAST], { if_missing: undefined });
+  await press(page, "next");
+  await pass(page, 3000);
+  await sees(page, LATE.title);
+  await press(page, "next");
+  await sees(page, LAST.title);
+});
+
 test("a stop that waits stays hidden, and records its missing target", async () => {
   const page = await open([WELCOME, { ...LATE, if_missing: "wait" }]);
   await press(page, "next");

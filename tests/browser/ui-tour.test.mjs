@@ -31,6 +31,7 @@ const HTML = `<main><h1>Reports</h1><button id="export">Export</button><button i
 const TOUR = {
   kind: "tour",
   title: "What is new",
+  if_missing: "wait",
   stops: [
     { target: "#export", title: "Export", text: "All rows as CSV." },
     { target: "#late", where: "/team/*", title: "Your team" },
@@ -101,7 +102,7 @@ test("a stop finds its place in a dialog of the app and inside a component, and 
     const button = Object.assign(document.createElement("button"), { className: "deep", textContent: "Deep" });
     document.querySelector("product-part").attachShadow({ mode: "open" }).append(button);
     document.querySelector("#field").focus();
-    offer({ kind: "tour", stops: [{ target: "#field", title: "Write here" }, { target: ".deep", title: "Inside" }, { title: "Outside" }] });
+    offer({ kind: "tour", if_missing: "wait", stops: [{ target: "#field", title: "Write here" }, { target: ".deep", title: "Inside" }, { title: "Outside" }] });
   });
   await page.getByRole("heading", { name: "Write here" }).waitFor();
   await page.keyboard.type("still me");

@@ -202,6 +202,26 @@ test("a draft restores a survey in a new WebView, even if the engagement has no 
   assert.deepEqual({ step, data }, { step: 1, data: { score: 7, reason: "Half a sent", $lang: "en" } });
 });
 
+for (const way of ["progress", "a new offer"]) {
+  test(`merged answers at a lower step replace the view's own, by ${way}`, async () => {
+    const survey = { kind: "survey", questions: [..."abc"].map((id) => ({ id, type: "text", title: id })) };
+    const host = await load();
+    const answer = async (id, text, label) => {
+      await host.page.getByRole("textbox", { name: id }).fill(text);
+      await host.tap(label);
+    };
+    await host.offer(survey);
+    await answer("a", "phone", "Next");
+    await answer("b", "phone", "Next");
+    const { draft } = await until("the last page", () => host.messages.find((message) => message.draft?.page === "c"));
+    const data = { a: "laptop" };
+    if (way === "progress") await host.send({ type: "progress", ...KEY, step: 1, data, overrules: true });
+    else await host.offer(survey, { step: 2, data, draft });
+    await answer("c", "phone", "Send");
+    assert.deepEqual((await host.last("complete")).data, { a: "laptop", b: "phone", c: "phone", $lang: "en" });
+  });
+}
+
 test("edits, progress, language and colour scheme change the open view and keep typed text", async () => {
   const host = await load();
   const { page } = host;

@@ -11,7 +11,9 @@ const area = (left: number, top: number, width: number, height: number): Area =>
 
 test("a stop's if_missing wins, once a stop is finished", () => {
   for (const [ofTour, ofStop, finished, expected] of [
-    [undefined, undefined, 1, false],
+    [undefined, undefined, 1, true],
+    ["wait", undefined, 1, false],
+    [undefined, "wait", 1, false],
     ["show", undefined, 1, true],
     ["show", undefined, 0, false],
     ["show", "wait", 1, false],

@@ -96,9 +96,13 @@ export function RendererView(props: RendererOptions & { readonly view: OpenView 
       isLocked.current = false;
       bridge.send({ type: "unlock", id, window });
     });
+    let overrules: true | undefined;
     const stops = [
+      subject.on("confirm", ({ stored }) => {
+        overrules = stored === false || undefined;
+      }),
       subject.on("update", () => bridge.send({ type: "update", id, window, payload: subject.payload, revision: subject.revision })),
-      subject.on("progress", () => bridge.send({ type: "progress", id, window, step: subject.nextStep - 1, data: subject.data })),
+      subject.on("progress", () => bridge.send({ type: "progress", id, window, step: subject.nextStep - 1, data: subject.data, overrules })),
     ];
     return () => {
       for (const stop of stops) stop();

@@ -6,8 +6,8 @@ import type { Deadlines, ViewDelivery } from "./for-views.ts";
 import { failure, quiet } from "../platform/error.ts";
 import type { Word } from "../protocol/outbox.ts";
 import type { Confirmed, Delivery, DeliveryEvents, WithdrawReason } from "../types.ts";
-import { advanced, changed, DATA_MAX_BYTES, type OfferMessage, type ProgressMessage, sizeOf, type UpdateMessage } from "../protocol/wire.ts";
-import { offeredOf } from "../protocol/words.ts";
+import { advanced, afterConfirm, changed, type ConfirmedMessage, DATA_MAX_BYTES, type OfferMessage, type ProgressMessage, sizeOf, type UpdateMessage } from "../protocol/wire.ts";
+import { confirmedOf, offeredOf } from "../protocol/words.ts";
 
 /** What a delivery needs of the page that shows it. */
 export interface Shower {
@@ -40,7 +40,9 @@ export interface Shown {
   /** The server tells how far another device is, or a new payload. Returns whether that is news. */
   changed(message: ProgressMessage | UpdateMessage): boolean;
   /** Returns whether it leaves the screen by that: a survey does, and a banner of which the app has said that it is over. */
-  confirmed(confirmed: Confirmed, data: unknown): boolean;
+  confirmed(confirm: ConfirmedMessage): boolean;
+  /** Returns the latest progress that was ignored, because this page had reached a later step. */
+  ignoredProgress(): ProgressMessage | undefined;
   withdrawn(reason: WithdrawReason): void;
   /** The campaign's quota is filled. Returns whether the delivery stays, because the user has started it. */
   outlastsQuota(): boolean;
@@ -68,6 +70,7 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
   let isStarted = false;
   let calls = 0;
   let movedAt = -Infinity;
+  let ignoredProgress: ProgressMessage | undefined;
 
   const take = (next: OfferMessage): void => {
     Object.assign(delivery, offeredOf((message = next)));
@@ -168,15 +171,20 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
       // An offer that is told as an edit has a step too, but the next one.
       if (news.type === "progress") reach(news.step);
       const next = changed(message, news);
+      if (news.type === "progress") ignoredProgress = next === message ? news : undefined;
       if (next === message) return false;
       take(next);
       emit(news.type);
       return true;
     },
-    confirmed(confirmed, data) {
+    ignoredProgress: () => ignoredProgress,
+    confirmed(confirm) {
+      const confirmed = confirmedOf(confirm);
+      // Stored data is newer than any progress that came before its confirm.
+      if (confirm.stored) ignoredProgress = undefined;
       delivery.state = confirmed.state;
       reach(confirmed.step);
-      take(advanced(message, confirmed.step, data));
+      take(afterConfirm(message, confirm));
       if (confirmed.settled) last = confirmed;
       emit("confirm", confirmed);
       return confirmed.settled && (isDone || settle_on === "completed");

@@ -267,8 +267,11 @@ export const connect: Connect = (options) => {
     const key = keyOf(message);
     const confirmed = confirmedOf(message);
     const shown = screen.get(key);
-    const leaves = shown?.confirmed(confirmed, message.data);
+    const leaves = shown?.confirmed(message);
     emit("confirm", confirmed);
+    // The merged answers may have arrived before this confirm.
+    const merged = message.isOverruled && shown?.ignoredProgress();
+    if (merged) change(merged);
     if (confirmed.settled) {
       queue.delete(key);
       requests.delete(key);

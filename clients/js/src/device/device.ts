@@ -13,7 +13,7 @@ import { createEventQueue, type EventQueue } from "./event-queue.ts";
 import { buildHello } from "../protocol/hello.ts";
 import { ALL, type QueuedEvent } from "../protocol/hub.ts";
 import { createLine, type Line } from "../connection/line.ts";
-import { type Answer, createOutbox, fitting, isDismissal, messageOf, type Word } from "../protocol/outbox.ts";
+import { type Answer, createOutbox, fitting, messageOf, type Word } from "../protocol/outbox.ts";
 import { createResponseDeadline } from "./overdue.ts";
 import { BURST, PACE_MS, PER_MS, RESERVED, RETRY_MS } from "../protocol/pacing.ts";
 import { createRequestQueue } from "./request-queue.ts";
@@ -133,8 +133,9 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
   const answered = (answer: Answer, ref: number | undefined): void => {
     const entry = outbox.find(ref);
     if (answer.type === "confirm") {
-      const message = { ...answer, data: entry?.step === answer.step && answer.stored !== false ? entry.data : undefined };
-      screen.confirmed(message, !!entry && isDismissal(entry));
+      const data = entry?.step === answer.step && answer.stored !== false ? entry.data : undefined;
+      const message = { ...answer, data, isOverruled: !!entry && answer.stored === false && !answer.settled };
+      screen.confirmed(message, entry);
       tell(ALL, message);
       // An ack ends a deferral at the server.
       deferrals.repeat(answer);

@@ -4,8 +4,8 @@
 import type { Visibility } from "./attention.ts";
 import type { DeviceEvents } from "./device-types.ts";
 import { createNoticeFilter, type NoticeFilter } from "./notices.ts";
-import type { Outbox } from "../protocol/outbox.ts";
-import { advanced, changed, type ConfirmedMessage, type DeferMessage, type Key, KEYS_MAX, keyOf, type OfferMessage, type ProgressMessage, type Revised, type UpdateMessage } from "../protocol/wire.ts";
+import { isDismissal, type Outbox, type Word } from "../protocol/outbox.ts";
+import { advanced, afterConfirm, changed, type ConfirmedMessage, type DeferMessage, type Key, KEYS_MAX, keyOf, type OfferMessage, type ProgressMessage, type Revised, type UpdateMessage } from "../protocol/wire.ts";
 
 interface Held {
   /** As offered, with the progress confirmed since, and the newest payload. */
@@ -50,8 +50,8 @@ export interface Screen {
   requests(): [DeferMessage, OfferMessage][];
   /** Returns whether that is news of something held. */
   change(message: ProgressMessage | UpdateMessage): boolean;
-  /** `isDismissal`: what is confirmed was no ack. */
-  confirmed(confirm: ConfirmedMessage, isDismissal: boolean): void;
+  /** `word` is the confirmed ack or dismissal, unless a later one has replaced it. */
+  confirmed(confirm: ConfirmedMessage, word: Word | undefined): void;
   /** Whether it was there. */
   release(key: Key): boolean;
   /** What has no tab, one that is hidden while another is visible, or one that doesn't show it, gets the active one. So does the campaign `requestedId`. */
@@ -136,13 +136,18 @@ export function createScreen(outbox: Outbox, tell: DeviceEvents["tell"]): Screen
       if (isElsewhere || isStale) withdraw(offer, tab);
       return isStale || !known;
     },
-    confirmed(confirm, isDismissal) {
+    confirmed(confirm, word) {
       const key = keyOf(confirm);
       if (confirm.settled) settled.add(key);
       if (settled.size > KEYS_MAX) settled.delete([...settled][0] as string);
-      // A dismissal that settles nothing snoozes: it will be offered again.
-      if (settled.has(key) || isDismissal) held.delete(key);
-      else change({ ...confirm, type: "progress" });
+      const known = held.get(key);
+      if (!known) return;
+      // After a dismissal or a completion that settles nothing, the server offers the delivery again.
+      if (settled.has(key) || (word && isDismissal(word))) held.delete(key);
+      else if (known.tab && confirm.isOverruled && word?.step === confirm.steps) {
+        held.delete(key);
+        withdraw(confirm, known.tab);
+      } else known.offer = afterConfirm(known.offer, confirm);
     },
     release: (key) => held.delete(keyOf(key)),
     place(requestedId) {

@@ -112,7 +112,8 @@ export function startVisit(invitation: Invitation, screen: Screen, takeAnswer: (
   const onComplete = (confirmation: Promise<Confirmed>): void => {
     phase = "sending";
     screen.showMessage({ title: "sending" });
-    confirmation.then((confirmed) => end(explainConfirmation(confirmed)), fail);
+    // The survey stays open if answers from another device have led to further questions.
+    confirmation.then((confirmed) => (confirmed.settled ? end(explainConfirmation(confirmed)) : request())).catch(fail);
   };
 
   const onOffer = (delivery: Delivery): void => {
@@ -124,6 +125,7 @@ export function startVisit(invitation: Invitation, screen: Screen, takeAnswer: (
     delivery.on("withdraw", (reason) => {
       // The server still confirms an answer that is in flight, and `onState` handles a closed client.
       if (phase === "answering" && reason !== "closed") end(WITHDRAWALS[reason]);
+      if (phase === "sending" && reason === "moved") phase = "requesting";
     });
     showForm(delivery, { screen, store, drafts: draftOf(engage, delivery), answer: takeAnswer(), onComplete });
   };

@@ -81,8 +81,13 @@ export interface ConfirmMessage extends Key {
   readonly ref?: number;
 }
 
-/** A confirm, with what the ack said that it confirms. */
-export type ConfirmedMessage = ConfirmMessage & { readonly data?: unknown };
+/** A confirm, with the fields that the device adds. */
+export interface ConfirmedMessage extends ConfirmMessage {
+  /** The data of the ack, if the server has stored it. */
+  readonly data?: unknown;
+  /** The delivery stays open, and the server has not stored the device's latest data as it was sent. */
+  readonly isOverruled?: boolean;
+}
 
 /** The server has accepted the `track` with this `ref`. */
 export interface TrackedMessage {
@@ -201,6 +206,10 @@ export const isSettled = (state: DeliveryState): boolean => ["completed", "dismi
 /** An offer with the steps that are done since; the same one, if it knows of more. Who said no data has taken none back. */
 export const advanced = (offer: OfferMessage, step: number, data: unknown): OfferMessage =>
   step < offer.step - 1 ? offer : { ...offer, step: step + 1, data: data ?? offer.data };
+
+/** Applies a confirm. If it overrules the device's answers, the server's step counts, even if it is lower. */
+export const afterConfirm = (offer: OfferMessage, { step, data, isOverruled }: ConfirmedMessage): OfferMessage =>
+  isOverruled ? { ...offer, step: step + 1 } : advanced(offer, step, data);
 
 /** An offer with what the server says of it now; the same one, if that is no news. */
 export const changed = (offer: OfferMessage, message: ProgressMessage | UpdateMessage): OfferMessage =>

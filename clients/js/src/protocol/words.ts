@@ -15,7 +15,7 @@ export const offeredOf = ({ type: _type, at: _at, resume: _resume, deferred: _de
   nextStep,
 });
 
-export const confirmedOf = ({ type: _type, ref: _ref, data: _data, ...same }: ConfirmedMessage): Confirmed => same;
+export const confirmedOf = ({ type: _type, ref: _ref, data: _data, isOverruled: _isOverruled, ...same }: ConfirmedMessage): Confirmed => same;
 
 /** Returns a message without its tokens. */
 export const redacted = (message: object): Record<string, unknown> => {

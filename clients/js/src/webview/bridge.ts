@@ -44,11 +44,17 @@ export interface Offer extends Pick<OfferMessage, "type" | "step" | "steps" | "s
   readonly request_result?: "completed" | "unavailable" | undefined;
 }
 
+/** The server's progress. */
+export interface Progress extends ProgressMessage {
+  /** The server has not stored the view's latest answers as they were sent, so the message applies even at a lower step. */
+  readonly overrules?: boolean | undefined;
+}
+
 export type HostMessage =
   | Configure
   | Offer
   | UpdateMessage
-  | ProgressMessage
+  | Progress
   | (Key & Pick<WithdrawMessage, "type" | "may_finish">)
   | (Key & { readonly type: "saved" | "unlock" })
   | { readonly type: "back" };

@@ -2,6 +2,7 @@
  * Shows one banner, toast, modal or survey, and reports the user's actions and the view's size to the host.
  */
 import { heading, listen } from "../ui/frame/dom.ts";
+import { changedAnswers, copyOf } from "../ui/drafts/answers.ts";
 import type { DraftStore, Draft as SurveyDraft } from "../ui/drafts/draft.ts";
 import { createMessage } from "../ui/frame/message.ts";
 import { createPanel } from "../ui/frame/panel.ts";
@@ -10,8 +11,8 @@ import { createSpeech, type Speech } from "../ui/content/speech.ts";
 import { createSurvey } from "../ui/surveys/survey.ts";
 import { startTimer } from "../ui/frame/timer.ts";
 import type { Subject } from "../ui/frame/view.ts";
-import type { ProgressMessage, UpdateMessage } from "../protocol/wire.ts";
-import type { Draft, Offer, RenderablePayload, RendererMessage, ViewEvent } from "./bridge.ts";
+import type { UpdateMessage } from "../protocol/wire.ts";
+import type { Draft, Offer, Progress, RenderablePayload, RendererMessage, ViewEvent } from "./bridge.ts";
 import { naturalHeight } from "./styles.ts";
 
 /** The end is compared with the clock at this interval, because a long timer overflows, and stops during sleep. */
@@ -26,7 +27,7 @@ export interface OpenView {
   /** Whether the user has finished. A thank-you message may still be on screen. */
   isFinished(): boolean;
   update(message: UpdateMessage): void;
-  progress(message: ProgressMessage): void;
+  progress(message: Progress): void;
   /** The host has stored the completion, or the server has confirmed it. */
   saved(): void;
   unlock(): void;
@@ -48,8 +49,9 @@ export function openView(
   onRemoved: () => void,
 ): OpenView {
   const saved = initial.draft;
-  // The host may not have applied the draft's latest steps to its offer.
-  const isAhead = saved && Math.min(saved.step, initial.steps) > initial.step;
+  // The host may not have applied the draft's latest steps to its offer. But an answer that differs is another device's.
+  const hasOtherAnswers = Object.keys(changedAnswers(copyOf(saved?.data), copyOf(initial.data))).length > 0;
+  const isAhead = saved && !hasOtherAnswers && Math.min(saved.step, initial.steps) > initial.step;
   let offer: Offer = isAhead ? { ...initial, step: saved.step, data: saved.data } : initial;
   let unacked: SurveyDraft | undefined = saved;
   const payload = (): RenderablePayload => offer.payload as RenderablePayload;
@@ -189,9 +191,9 @@ export function openView(
       view.draw();
       panel.guard();
     },
-    progress({ step, data }) {
+    progress({ step, data, overrules }) {
       // The view counts questions, and there may be more of them than steps.
-      if (step < Math.min(offer.step, offer.steps) - 1) return;
+      if (!overrules && step < Math.min(offer.step, offer.steps) - 1) return;
       offer = { ...offer, step: step + 1, data: data ?? offer.data };
       view.progress?.();
     },

@@ -133,7 +133,7 @@ export interface Stop {
 export interface Tour extends Common {
   readonly kind: "tour";
   readonly stops: readonly Stop[];
-  /** With `show`, a started tour stays on screen if a stop cannot appear. */
+  /** With `show`, the default, a started tour stays on screen if a stop cannot appear. */
   readonly if_missing?: "wait" | "show";
   /** Adds `$stops` to the acks. */
   readonly record_stops?: boolean;

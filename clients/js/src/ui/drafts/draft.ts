@@ -15,6 +15,8 @@ export interface Draft {
   readonly input: Answers;
   /** The ID of the current page's first question. */
   readonly page?: string | undefined;
+  /** The type and scale that each question had, by ID. */
+  readonly shapes?: Readonly<Record<string, string>>;
 }
 
 export interface DraftStore {

@@ -8,6 +8,7 @@ import { type Draft, mergeDraft, unsentInput } from "../drafts/draft.ts";
 import { formatNumber } from "./numbers.ts";
 import type { Question, Survey } from "../content/payload.ts";
 import { asksNumber, numberLangs, shuffled } from "./questions.ts";
+import { clearReshaped, shapesOf } from "./shapes.ts";
 import type { Speech } from "../content/speech.ts";
 import { createForm, type SurveyForm } from "./survey-form.ts";
 import { pageAt, pageStart } from "./survey-pages.ts";
@@ -47,16 +48,26 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
   let isDone = false;
   /** Keeps the order of shuffled choices between redraws. */
   const ranks = new Map<string, number>();
+  /** The questions whose controls an edit has emptied. Their finished answers stay in `given`. */
+  const reshaped = new Set<string>();
 
   const payload = (): Survey => subject.payload as Survey;
   const questions = (): readonly Question[] => payload().questions;
   const page = (): Question[] => pageAt(questions(), at);
+
+  /** Empties the controls of the questions whose type or scale differs from `shapes`. */
+  const dropReshapedInput = (shapes: Draft["shapes"] = {}): void => {
+    const cleared = clearReshaped(shapes, questions());
+    applyAnswers(cleared, known);
+    for (const id in cleared) reshaped.add(id);
+  };
 
   /** Continues from the delivery's data and a draft. */
   const resume = (draft?: Draft, data = subject.data): void => {
     const merged = mergeDraft(draft, data);
     given = merged.given;
     known = merged.known;
+    dropReshapedInput(draft?.shapes);
     acked = data;
     highest = Math.max(highest, draft?.highest ?? 0);
     if (merged.isStarted) subject.markStarted?.();
@@ -68,7 +79,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
   const toDraft = (): Draft => {
     const current = copyOf(known);
     applyAnswers(typed(), current);
-    return { data: acked, highest, given: { ...given }, input: unsentInput(given, current), page: questions()[at]?.id };
+    return { data: acked, highest, given: { ...given }, input: unsentInput(given, current), page: questions()[at]?.id, shapes: shapesOf(drawn ?? questions()) };
   };
 
   const saveDraft = (): void => {
@@ -123,7 +134,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
   /** Users take a clicked rating or choice for an answer. Text counts only once it is sent. */
   const takeSelections = (): void => {
     for (const [id, selected] of Object.entries(form?.selections() ?? {})) {
-      const wasChosen = id in given && page().some((question) => question.id === id && question.type !== "info");
+      const wasChosen = id in given && !reshaped.has(id) && page().some((question) => question.id === id && question.type !== "info");
       if ([selected].flat().includes("other")) given[id] = selected;
       else if (selected !== null || wasChosen) applyAnswers({ [id]: selected }, given);
     }
@@ -172,6 +183,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     markStarted();
     applyAnswers(pageAnswers, given, known);
     for (const { id } of page()) {
+      reshaped.delete(id);
       trail.push(at);
       at = following(questions(), at, pageAnswers[id] as Answer);
     }
@@ -238,6 +250,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     const indexesOf = (earlier: readonly (Question | undefined)[]): number[] =>
       earlier.map((one) => questions().findIndex(({ id }) => id === one?.id)).filter((index) => index >= 0);
     applyAnswers(typed(), known);
+    dropReshapedInput(shapesOf(drawn));
     const [now] = indexesOf(pageAt(drawn, at));
     trail = indexesOf(trail.map((index) => drawn[index]));
     if (now === undefined) seek();

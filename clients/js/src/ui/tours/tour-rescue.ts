@@ -1,5 +1,5 @@
 /**
- * The rules for a tour with `"if_missing": "show"` whose current stop cannot appear.
+ * The rules for a tour whose current stop cannot appear, unless it has `"if_missing": "wait"`.
  *
  * Such a tour would have no card, so its user could not continue. Instead it shows a substitute card, which this code
  * calls a rescue. For example, stop 1 is a menu's button and stop 2 is an item in that menu. If the user closes the
@@ -12,7 +12,7 @@ import type { Tour } from "../content/payload.ts";
 /** `repeat` shows the previous stop again, and `detach` shows the current stop without a target. */
 export type Rescue = "repeat" | "detach";
 
-export const showsIfMissing = (tour: Tour, index: number): boolean => (tour.stops[index]?.if_missing ?? tour.if_missing) === "show";
+export const showsIfMissing = (tour: Tour, index: number): boolean => (tour.stops[index]?.if_missing ?? tour.if_missing) !== "wait";
 
 /** Whether the stop at `index` gets a rescue, once the user has finished this many stops. */
 export const allowsRescue = (tour: Tour, index: number, finished: number): boolean => finished > 0 && showsIfMissing(tour, index);
