@@ -19,7 +19,6 @@ import {
 } from "./lib/console.mjs";
 import { People } from "./lib/console-people.mjs";
 import { startNode } from "./lib/node.mjs";
-import { until } from "./lib/wait.mjs";
 
 const KEEP_VISIBLE = "Keep the tour visible if a target is missing";
 const RECORD = "Record each user's stops";
@@ -152,8 +151,8 @@ test("a copy of a running tour excludes only the users who completed or dismisse
     assert.deepEqual(await excludedUsers(), ["done", "closed"]);
   }
   assert.equal(await change({ archived: true }), 409);
-  await api.call("DELETE", "/v1/campaigns/tour");
-  await until("nobody is excluded", async () => (await excludedUsers()).length === 0);
+  assert.equal((await api.call("DELETE", "/v1/campaigns/tour")).status, 409);
+  assert.deepEqual(await excludedUsers(), ["done", "closed"]);
 });
 
 test("a running tour starts to record its stops, and its results name the users that they cover", async (t) => {
@@ -162,10 +161,11 @@ test("a running tour starts to record its stops, and its results name the users 
   await people.answer("early", "tour", 3);
   await go("/campaigns/tour");
   await link(page, "edit it").click();
-  await field(page, KEEP_VISIBLE).check();
+  assert.ok(await field(page, KEEP_VISIBLE).isChecked());
+  await field(page, KEEP_VISIBLE).uncheck();
   await field(page, RECORD).check();
   await link(page, "Review").click();
-  await expectText(region(page, "Changes"), /keep the tour visible.*Records each user's stops.*Yes/);
+  await expectText(region(page, "Changes"), /hide the tour and wait.*Records each user's stops.*Yes/);
   await field(page, "Attribute to record").waitFor();
   await launch(page, "Publish changes");
   await expectText(main, "The recorded stops cover 0 of the 1 user who saw the tour.");

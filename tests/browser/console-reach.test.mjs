@@ -116,7 +116,7 @@ test("ending, archiving and deleting name the dependent campaigns", async (t) =>
   await button(page, "More").waitFor();
   await create(t, "reminder", banner("Reminder"), { name: "Reminder", audience: { match: unfinished } });
   const dialog = page.getByRole("dialog");
-  const effects = { End: "Exclusions keep working", Archive: "only after you end these", Delete: "lets everyone in" };
+  const effects = { End: "Exclusions keep working", Archive: "archive it only after", Delete: "delete it only after" };
   for (const [action, effect] of Object.entries(effects)) {
     await button(page, "More").click();
     await page.getByRole("menuitem", { name: action, exact: true }).click();
@@ -127,8 +127,12 @@ test("ending, archiving and deleting name the dependent campaigns", async (t) =>
     if (action !== "Delete") await button(dialog, "Cancel").click();
   }
   assert.equal(await link(dialog, "Reminder").getAttribute("href"), "#/campaigns/reminder");
-  assert.ok(await button(dialog, "Delete campaign").isDisabled());
   await checkPage(page, "reach-delete");
+  await button(dialog, "Delete campaign").click();
+  await expectText(dialog.getByRole("alert"), /reminder/i);
+  await node.api.call("PATCH", "/v1/campaigns/reminder", { body: { ended: true } });
+  await button(dialog, "Delete campaign").click();
+  await dialog.waitFor({ state: "detached" });
 });
 
 test("a translation is outdated after its original is rewritten, also for a colleague", async (t) => {

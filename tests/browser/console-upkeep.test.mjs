@@ -171,7 +171,8 @@ test("ending and deleting name the checklists and buttons that open the campaign
   for (const action of ["End", "Archive", "Delete"]) {
     await button(page, "More").click();
     await page.getByRole("menuitem", { name: action, exact: true }).click();
-    await expectText(dialog, /First steps: “Take the tour” will open nothing. Users may then be unable to finish/);
+    const effect = action === "Delete" ? "open nothing. Users may then be unable to finish" : "be left out";
+    await expectText(dialog, `First steps: “Take the tour” will ${effect}`);
     await expectText(dialog, "News: “Show me” will open nothing.");
     assert.equal(await link(dialog, "Old").count(), 0);
     if (action === "End") await checkPage(page, "upkeep-end");

@@ -12,23 +12,21 @@ import { campaignPath } from "@/lib/paths";
 import { Notice, type Tone } from "@/ui/Notice";
 import { nameOf } from "./CampaignStatus";
 
-interface Dependents {
+export interface Dependents {
   campaigns: Campaign[];
   /** The campaigns that their rules can name. */
   followed: Campaign[];
-  /** A cached list would miss a colleague's new campaign. */
-  isChecking: boolean;
   error: Error | null;
 }
 
 export function useDependents(campaign: Campaign): Dependents {
-  const { data, error, isFetchedAfterMount } = useQuery(campaignsQuery);
+  const { data, error } = useQuery(campaignsQuery);
   const all = data?.campaigns ?? [];
   const dependsOnIt = ({ id, state, audience }: Campaign): boolean =>
     id !== campaign.id && state !== "ended" && followedIds(audience).includes(campaign.id);
   // An archived campaign has already lost its history.
   const campaigns = campaign.archived_at ? [] : all.filter(dependsOnIt);
-  return { campaigns, followed: [campaign, ...all], isChecking: !isFetchedAfterMount, error };
+  return { campaigns, followed: [campaign, ...all], error };
 }
 
 /** Names the dependent campaigns with their rules. `children` states the effect on them. */

@@ -42,20 +42,34 @@ export function useOpeners({ id }: Campaign): Openers {
   };
 }
 
-export function OpenersNotice({ campaign, openers }: { campaign: Campaign; openers: Openers }): ReactNode {
+interface OpenersNoticeProps {
+  campaign: Campaign;
+  openers: Openers;
+  isDeletion?: boolean;
+}
+
+export function OpenersNotice({ campaign, openers, isDeletion = false }: OpenersNoticeProps): ReactNode {
   const { campaigns, error } = openers;
+  // A checklist leaves out the item of an ended campaign. The item returns once a deleted campaign is removed.
+  const isLeftOut = ({ kind }: Campaign): boolean => kind === CHECKLIST && !isDeletion;
+  const needsEdit = campaigns.some(({ opener }) => !isLeftOut(opener));
+  function describeEffect(opener: Campaign): string {
+    if (isLeftOut(opener)) return "will be left out for users who have not ticked it.";
+    const risk = opener.kind === CHECKLIST ? " Users may then be unable to finish the checklist." : "";
+    return `will open nothing.${risk}`;
+  }
   return (
     <>
       {campaign.on_request && campaign.state !== "ended" && <p>Buttons in your app will no longer open it.</p>}
       {error && <Notice tone="warning">Campaigns that open this one cannot be listed: {error.message}.</Notice>}
       {campaigns.length > 0 && (
-        <Notice tone="warning">
-          <strong>Other campaigns open this one.</strong> Edit them first.
+        <Notice tone={needsEdit ? "warning" : "info"}>
+          <strong>Other campaigns open this one.</strong> {needsEdit && "Edit them first."}
           <ul>
             {campaigns.map(({ opener, labels }) => (
               <li key={opener.id}>
-                <Link to={campaignPath(opener.id)}>{nameOf(opener)}</Link>: {formatList(labels)} will open nothing.
-                {opener.kind === CHECKLIST && " Users may then be unable to finish the checklist."}
+                <Link to={campaignPath(opener.id)}>{nameOf(opener)}</Link>: {formatList(labels)}{" "}
+                {describeEffect(opener)}
               </li>
             ))}
           </ul>

@@ -2,7 +2,7 @@ import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { refreshCampaigns } from "@/api/campaigns";
 import { api } from "@/api/client";
-import { ApiError, toSentences } from "@/api/errors";
+import { hasCode, toSentences } from "@/api/errors";
 import type { Campaign } from "@/api/types";
 import { isEditable } from "@/features/history/stored";
 import { plural } from "@/lib/format";
@@ -12,7 +12,7 @@ import { Notice } from "@/ui/Notice";
 import { Facts } from "@/ui/Page";
 import { WithCampaignLinks } from "./CampaignLinks";
 import { nameOf, RESULTS_KEPT, RETENTION } from "./CampaignStatus";
-import { DependentsNotice, useDependents } from "./Dependents";
+import { type Dependents, DependentsNotice, useDependents } from "./Dependents";
 import { OpenersNotice, useOpeners } from "./Openers";
 
 interface Props {
@@ -28,6 +28,26 @@ function describeEffect({ engagement, totals: { open, waiting } }: Campaign): st
     ? "Users who are viewing the campaign keep it until they close it or leave the page."
     : `The campaign will be withdrawn from ${plural(open, "user who has", "users who have")} not finished it.`;
   return unreached > 0 ? `${onScreen} ${plural(unreached, "user")} still waiting for it will not get it.` : onScreen;
+}
+
+interface InUseNoticeProps {
+  verb: "archive" | "delete";
+  dependents: Dependents;
+  /** The error of the last attempt. */
+  error: Error | null;
+}
+
+/** Names the campaigns that keep this one from being archived or deleted. */
+function InUseNotice({ verb, dependents, error }: InUseNoticeProps): ReactNode {
+  return error && hasCode(error, "in_use") ? (
+    <Notice tone="danger">
+      <WithCampaignLinks text={toSentences(error.message)} />
+    </Notice>
+  ) : (
+    <DependentsNotice dependents={dependents} tone="warning">
+      You can {verb} it only after you end these or change their rules.
+    </DependentsNotice>
+  );
 }
 
 export function EndDialog({ campaign, onClose }: Props): ReactNode {
@@ -58,8 +78,7 @@ export function ArchiveDialog({ campaign, onClose }: Props): ReactNode {
     mutationFn: () => api.PATCH("/v1/campaigns/{id}", { params: { path: { id } }, body: { archived: true } }),
     onSuccess: () => refreshCampaigns().then(onClose),
   });
-  const inUse = archive.error instanceof ApiError && archive.error.problem.code === "in_use" ? archive.error : null;
-  const mutation = inUse ? { ...archive, error: null } : archive;
+  const mutation = hasCode(archive.error, "in_use") ? { ...archive, error: null } : archive;
   const dependents = useDependents(campaign);
   const openers = useOpeners(campaign);
   const action = { label: "Archive campaign", run: archive.mutate, isDangerous: true, isDisabled: openers.isChecking };
@@ -78,15 +97,7 @@ export function ArchiveDialog({ campaign, onClose }: Props): ReactNode {
         <strong>Archiving is permanent.</strong> To run the campaign again, duplicate it.
       </p>
       <OpenersNotice campaign={campaign} openers={openers} />
-      {inUse ? (
-        <Notice tone="danger">
-          <WithCampaignLinks text={toSentences(inUse.message)} />
-        </Notice>
-      ) : (
-        <DependentsNotice dependents={dependents} tone="warning">
-          You can archive it only after you end these or change their rules.
-        </DependentsNotice>
-      )}
+      <InUseNotice verb="archive" dependents={dependents} error={archive.error} />
     </Dialog>
   );
 }
@@ -102,11 +113,11 @@ export function DeleteDialog({ campaign, onClose }: Props): ReactNode {
   const mayLoseResponses = responses !== 0;
   const dependents = useDependents(campaign);
   const openers = useOpeners(campaign);
-  const needsId = mayLoseResponses || dependents.campaigns.length > 0;
-  const isDisabled = dependents.isChecking || openers.isChecking || (needsId && typedId !== id);
+  const mutation = hasCode(remove.error, "in_use") ? { ...remove, error: null } : remove;
+  const isDisabled = openers.isChecking || (mayLoseResponses && typedId !== id);
   const action = { label: "Delete campaign", run: remove.mutate, isDangerous: true, isDisabled };
   return (
-    <Dialog title={`Delete ${nameOf(campaign)}?`} onClose={onClose} mutation={remove} action={action}>
+    <Dialog title={`Delete ${nameOf(campaign)}?`} onClose={onClose} mutation={mutation} action={action}>
       {mayLoseResponses ? (
         <p>
           {responses ? plural(responses, "response") : "All responses"} will be permanently lost after {RETENTION}, or
@@ -116,11 +127,9 @@ export function DeleteDialog({ campaign, onClose }: Props): ReactNode {
         <p>This campaign has no responses. It is removed after {RETENTION}.</p>
       )}
       {isEditable(campaign) && !draft && <p>{describeEffect(campaign)} To keep the results, end it instead.</p>}
-      <OpenersNotice campaign={campaign} openers={openers} />
-      <DependentsNotice dependents={dependents} tone="warning">
-        Deleting it erases who has had it. An exclusion then lets everyone in, and a follow-up reaches nobody.
-      </DependentsNotice>
-      {needsId && <TextField label={`Type ${id} to confirm`} value={typedId} onChange={setTypedId} />}
+      <OpenersNotice campaign={campaign} openers={openers} isDeletion />
+      <InUseNotice verb="delete" dependents={dependents} error={remove.error} />
+      {mayLoseResponses && <TextField label={`Type ${id} to confirm`} value={typedId} onChange={setTypedId} />}
     </Dialog>
   );
 }

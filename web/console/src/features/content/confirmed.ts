@@ -1,6 +1,7 @@
 // The outdated translations that the user marked as still correct. Only this browser knows them.
 
 import { useSyncExternalStore } from "react";
+import { hashText } from "@/lib/hash";
 import type { Translated } from "./outdated";
 
 const NAME = "engage-confirmed-translations";
@@ -9,11 +10,8 @@ const CONFIRMED_MAX = 1000;
 const listeners = new Set<() => void>();
 let confirmed: string[] | undefined;
 
-/** The record outlasts a logout, so it has FNV-1a hashes and not the campaigns' texts. */
-function hashOf({ key, original }: Translated): string {
-  const bytes = new TextEncoder().encode(JSON.stringify([key, original]));
-  return (bytes.reduce((hash, byte) => Math.imul(hash ^ byte, 0x01000193), 0x811c9dc5) >>> 0).toString(36);
-}
+/** The record outlasts a logout, so it has hashes and not the campaigns' texts. */
+const hashOf = ({ key, original }: Translated): string => hashText(JSON.stringify([key, original]));
 
 function readStored(): string[] {
   try {

@@ -1,5 +1,6 @@
 // An ID such as `dark_mode_k3j9x` is readable in exports, and its random suffix keeps it from being reused.
 
+import { hashText } from "@/lib/hash";
 import { CHECKLIST, type Payload, type Texts, textOf } from "./payload";
 
 const SUFFIX = /^_[a-z0-9]{5}$/;
@@ -24,6 +25,11 @@ function toSlug(text: string): string {
   const plain = text.normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase();
   const slug = plain.match(/[a-z0-9]+/g)?.join("_") ?? "item";
   return slug.replace(/^\d/, "n$&").slice(0, SLUG_MAX).replace(/_$/, "");
+}
+
+/** Returns the ID of the choice that replaces `id`. It is the same for every attempt to save. */
+export function deriveChoiceId(id: string, text: string): string {
+  return `${toSlug(text)}_${hashText(`${id} ${text}`).padStart(5, "0").slice(-5)}`;
 }
 
 /** Completes the IDs of new items from their texts. An ID that is already in the `saved` payload stays the same. */

@@ -11,7 +11,7 @@ export function placeholdersIn(value: unknown): string[] {
   return Array.isArray(value) || isObject(value) ? [...new Set(Object.values(value).flatMap(placeholdersIn))] : [];
 }
 
-/** Fills the placeholders that have a sample. An empty sample selects the fallback. */
+/** Fills the placeholders that have a sample or a fallback. An empty sample selects the fallback. */
 export function personalize(view: Payload, samples: Map<string, string>): Payload {
   function encode(sample: string, path: string[]): string {
     if (["href", "url", "logo"].some((name) => path.includes(name))) return encodeURIComponent(sample);
@@ -24,9 +24,10 @@ export function personalize(view: Payload, samples: Map<string, string>): Payloa
     if (isObject(value))
       return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, fill(item, [...path, name])]));
     if (typeof value !== "string") return value;
-    return value.replace(PLACEHOLDER, (literal, name: string, fallback = "") => {
+    return value.replace(PLACEHOLDER, (literal, name: string, fallback: string | undefined) => {
       const sample = samples.get(name.trim());
-      return sample === undefined ? literal : encode(sample.trim() ? sample : fallback.trim(), path);
+      if (sample === undefined && fallback === undefined) return literal;
+      return encode(sample?.trim() ? sample : (fallback ?? "").trim(), path);
     });
   }
   return fill(view, []) as Payload;

@@ -7,7 +7,7 @@ import type { EditorState } from "./useEditor";
 const VIEWERS = {
   label: "Exclude users who saw the original",
   verb: "has not seen",
-  advice: "Pause the original. If you end it, users who have not finished it get this copy.",
+  advice: "The rule also holds after you end the original.",
 };
 /** A user who is partway through a tour still needs one. */
 const FINISHERS = {
@@ -27,7 +27,7 @@ export function OriginalExclusion({ editor: { work, definition, edit } }: { edit
   function describe(): string {
     if (isExcluded) {
       const requests = definition.on_request ? " Excluded users cannot open the copy on request either." : "";
-      return `This is a rule under Audience.${requests} ${advice} Deleting or archiving the original erases who has had it, so everyone would get this copy. Archiving is rejected while this copy runs.`;
+      return `This is a rule under Audience.${requests} ${advice} The original cannot be archived or deleted until this copy has ended.`;
     }
     const effect = "Users who completed or dismissed the original get this copy too.";
     if (!hasHistory) return `${effect} An archived or deleted campaign has no record of them.`;

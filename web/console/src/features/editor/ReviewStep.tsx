@@ -3,7 +3,10 @@ import { useNavigate } from "react-router";
 import { hasStatus } from "@/api/errors";
 import type { Campaign, Definition } from "@/api/types";
 import { asBuiltIn, recordsStops } from "@/features/content/payload";
+import { RewordedChoices } from "@/features/content/RewordedChoices";
+import { findReworded } from "@/features/content/reworded";
 import { withTuning } from "@/features/experiments/tuning";
+import { COMPARISON_RESTARTS, restartsComparison } from "@/features/experiments/restart";
 import { DefinitionDiff } from "@/features/history/DefinitionDiff";
 import { withDraft } from "@/features/history/stored";
 import { AudienceEstimate } from "@/features/targeting/AudienceEstimate";
@@ -28,8 +31,13 @@ function describeLaunch({ starts_at, engagement, variants }: Definition): string
   return `The campaign starts ${when}. You can then edit, pause or end it, but not ${fixed}.`;
 }
 
-function describePublish({ state, engagement, totals }: Campaign): string {
-  if (state === "ended") return "The campaign has ended. A later end date or a higher quota starts it again.";
+/** `result` is the campaign after a dry run of the changes. */
+function describePublish({ state, engagement, totals }: Campaign, result: Campaign | undefined): string {
+  if (state === "ended") {
+    return result && result.state !== "ended"
+      ? "The campaign has ended. Publishing these changes restarts it."
+      : "The campaign has ended. To restart it, extend or remove its end date or quota.";
+  }
   if (engagement?.settle_on === "shown") return "Users who are viewing it keep the old content until they close it.";
   if (totals.open === 0) return "The changes apply immediately.";
   return `It updates immediately for the ${plural(totals.open, "user who has", "users who have")} it open. Their answers are kept.`;
@@ -54,7 +62,9 @@ export function ReviewStep({ editor }: { editor: EditorState }): ReactNode {
     <>
       <Card
         title={launched ? "Ready to publish?" : "Ready to launch?"}
-        description={launched && campaign ? describePublish(campaign) : describeLaunch(definition)}
+        description={
+          launched && campaign ? describePublish(campaign, dryRun.data?.campaign) : describeLaunch(definition)
+        }
       >
         {launched && (
           <Checkbox
@@ -64,12 +74,22 @@ export function ReviewStep({ editor }: { editor: EditorState }): ReactNode {
             onChange={(again) => editor.edit({ again })}
           />
         )}
+        {launched && editor.isLocked && (
+          <RewordedChoices
+            choices={findReworded(launched.definition, definition)}
+            keepsAnswers={work.form.keepsAnswers ?? false}
+            onChange={(keepsAnswers) => editor.edit({ keepsAnswers })}
+          />
+        )}
         <Button variant="primary" disabled={saving.isPending || dryRun.isFetching} onClick={publish}>
           {launched ? "Publish changes" : "Launch"}
         </Button>
       </Card>
       {isLinkOnly && !launched && (
         <Notice>It is not shown in your app. After the launch, press Share to create personal links.</Notice>
+      )}
+      {launched && editor.isLocked && !campaign?.winner && restartsComparison(launched.definition, definition) && (
+        <Notice tone="warning">{COMPARISON_RESTARTS}</Notice>
       )}
       <ProblemList editor={editor} tone="danger" />
       <ProblemList editor={editor} tone="warning" />

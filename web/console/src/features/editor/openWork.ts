@@ -44,7 +44,7 @@ async function openCopy(key: string, id: string): Promise<Work> {
     ["running", "scheduled"].includes(campaign.state) &&
       "The original keeps running. Pause or end it, or users will get both.",
     view?.kind === "tour" &&
-      !(view.if_missing && view.record_stops) &&
+      (view.if_missing === "wait" || !view.record_stops) &&
       "Under “Tour options”, the copy can stay visible if a target is missing, and record each user's stops.",
   ];
   const mayAskAgain = campaign.state !== "draft" && settings.automatic !== false;

@@ -4,9 +4,11 @@ import { allCampaignsQuery, campaignQuery, campaignsQuery } from "@/api/campaign
 import { hasStatus } from "@/api/errors";
 import { REFRESH_MS } from "@/api/queryClient";
 import type { Campaign, Definition } from "@/api/types";
+import { findReworded, separateAnswers } from "@/features/content/reworded";
 import { putTuned } from "@/features/experiments/tuning";
 import { isEditable, SNAPSHOT, validateId, withDraft } from "@/features/history/stored";
 import type { Problem } from "@/ui/Field";
+import { withRemovedLimits } from "./limits";
 import { parseWarning, toProblem } from "./problems";
 import { saveWork } from "./save";
 import { type Steps, stepOf, useSteps } from "./useSteps";
@@ -44,6 +46,14 @@ export class InvalidFormError extends Error {
   }
 }
 
+function toPublished(work: Work, definition: Definition, isLocked: boolean): Definition {
+  const { form, saved } = work;
+  if (!saved || !isLaunched(work)) return definition;
+  const reworded = isLocked && !form.keepsAnswers ? findReworded(saved.definition, definition) : [];
+  const edited = withRemovedLimits(separateAnswers(definition, reworded), saved.definition);
+  return form.again ? { ...edited, again: true } : edited;
+}
+
 /** Returns the definition that the work results in, the same for publishing it, and the form's problems. */
 function prepare(
   work: Work,
@@ -54,7 +64,7 @@ function prepare(
   const idError = validateId(id);
   return {
     definition,
-    published: { ...withDraft(definition, false), ...(work.form.again && isLaunched(work) && { again: true }) },
+    published: toPublished(work, withDraft(definition, false), isLocked),
     formProblems: idError ? [{ path: "id", message: idError }, ...problems] : problems,
   };
 }

@@ -19,6 +19,8 @@ export interface Form {
   experiment: ExperimentForm;
   userData: UserDataForm;
   again: boolean;
+  /** Whether reworded choices keep their answers. */
+  keepsAnswers?: boolean;
 }
 
 export interface SaveAttempt {

@@ -34,6 +34,9 @@ function Report({ campaign, experiment }: { campaign: Campaign; experiment: Expe
   }));
   const baseline = goal && rows.length > 1 && rows.find(({ id }) => id === experiment.baseline);
   const waiting = rows.reduce((sum, { assigned, matured }) => sum + assigned - matured, 0);
+  // An edit of a variant restarts the comparison, but `assigned` keeps the earlier users.
+  const mayHaveRestarted = baseline && campaign.revision > 1;
+  const reason = `${isFinal ? "" : " yet"}${mayHaveRestarted ? ", or qualified before the last edit of a variant" : ""}`;
   const extent = Math.max(...rows.flatMap(({ interval }) => interval ?? []).map(Math.abs));
   const columns: (Column<VariantResult> | false)[] = [
     rows.length > 1 && { header: "Variant", cell: ({ id }) => (id === control?.id ? "Control group" : id) },
@@ -78,8 +81,8 @@ function Report({ campaign, experiment }: { campaign: Campaign; experiment: Expe
       {goal && (
         <p className="muted small">
           Users count once they have had {describeWithin(goal)} to convert, whether or not they saw the campaign.{" "}
-          {waiting > 0 && `${plural(waiting, "user does", "users do")} not count${isFinal ? "" : " yet"}. `}Filters do
-          not apply here.
+          {waiting > 0 && `${plural(waiting, "user does", "users do")} not count${reason}. `}
+          Filters do not apply here.
         </p>
       )}
       {experiment.crossed > 0 && (

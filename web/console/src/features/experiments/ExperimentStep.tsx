@@ -37,6 +37,7 @@ export function ExperimentStep(props: ExperimentStepProps): ReactNode {
         <Notice>
           The campaign has reached users, so its {isAssigned && "goal, "}variants and weights are fixed. To change them,
           duplicate the campaign.
+          {form.variants.length > 0 && " An edit of a variant's content restarts the comparison."}
         </Notice>
       )}
       <Card title="Goal" description="Optional. Count the users who do what the campaign is meant to encourage.">

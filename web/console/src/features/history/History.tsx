@@ -42,6 +42,7 @@ export function History({ campaign }: { campaign: Campaign }): ReactNode {
           actionLabel="Restore"
           id={campaign.id}
           definition={selected.definition}
+          replacedAt={query.data?.find(({ revision }) => revision === selected.revision + 1)?.at ?? selected.at}
           onApplied={finish}
           onClose={() => setSelected(null)}
         />

@@ -18,6 +18,7 @@ import { EmptyResults } from "./EmptyResults";
 import { Funnel } from "./Funnel";
 import { readFilters } from "./filters/filter";
 import { requestCsv, useResponses, useSummary, withCountsOf } from "./queries";
+import { answerTo } from "./questions/answers";
 import { GridCard } from "./questions/GridCard";
 import { questionsOf, stopTitlesOf } from "./questions/model";
 import { QuestionCard } from "./questions/QuestionCard";
@@ -94,7 +95,9 @@ function ResponseResults(data: ResponseData): ReactNode {
           questions.map((question) => {
             if (question.type === "item" || (question.type === "info" && question.isHeading)) return null;
             const [first, ...others] = gridRows(question, questions);
-            const latest = quoted.includes(question) ? lines : [];
+            const latest = quoted.includes(question)
+              ? lines.flatMap((line) => answerTo(question, line, data) ?? [])
+              : [];
             if (!first)
               return <QuestionCard key={question.key} {...{ question, latest, shown }} summary={summary.data} />;
             return (

@@ -4,7 +4,7 @@ import { keepPreviousData, type UseQueryResult, useQuery } from "@tanstack/react
 import { fetchResponses, type ResponsePage, revisionsQuery } from "@/api/campaigns";
 import { api, bodyOf } from "@/api/client";
 import { hasStatus } from "@/api/errors";
-import type { Campaign, Schemas } from "@/api/types";
+import type { Campaign, Revision, Schemas } from "@/api/types";
 import type { Interval } from "./filters/dates";
 import { type Selection, TOPIC } from "./filters/filter";
 import type { History } from "./questions/history";
@@ -94,6 +94,13 @@ export function useResponses(
 const variantsOf = (variants: Campaign["variants"] | null): History[number]["variants"] =>
   variants?.filter(({ payload }) => payload).map(({ id, payload }) => ({ id, questions: questionsOf(payload) }));
 
+export const toHistory = (revisions: Revision[]): History =>
+  revisions.map(({ revision, definition }) => ({
+    revision,
+    questions: questionsOf(definition.engagement.payload),
+    variants: variantsOf(definition.variants),
+  }));
+
 /** Returns the questions of the current revision and, once they are loaded, of the earlier ones. */
 export function useHistory({ id, revision, created_at, engagement, variants }: Campaign): {
   history: History;
@@ -106,11 +113,7 @@ export function useHistory({ id, revision, created_at, engagement, variants }: C
     enabled: revision > 1,
     staleTime: Number.POSITIVE_INFINITY,
   });
-  const stored = data.map((entry) => ({
-    revision: entry.revision,
-    questions: questionsOf(entry.definition.engagement.payload),
-    variants: variantsOf(entry.definition.variants),
-  }));
+  const stored = toHistory(data);
   const current = { revision, questions: questionsOf(engagement?.payload), variants: variantsOf(variants) };
   return { history: stored.length > 0 ? stored : [current], error };
 }

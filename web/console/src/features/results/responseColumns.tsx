@@ -9,7 +9,8 @@ import { Highlighted } from "./comments/Highlighted";
 import type { Topic } from "./comments/topics";
 import { splitLabel } from "./metrics";
 import type { ResponseLine } from "./queries";
-import { counterpartOf, type History } from "./questions/history";
+import { answerTo, askedIn, earlierAnswersOf } from "./questions/answers";
+import { counterpartOf } from "./questions/history";
 import {
   extraFields,
   fieldsOf,
@@ -24,12 +25,6 @@ import {
 import { RatingBadge } from "./questions/rating";
 import type { ResponseData } from "./ResponseView";
 
-/** Returns the questions of the revision and variant that the user answered. */
-export function askedIn({ revision, variant }: ResponseLine, history: History): ResultQuestion[] {
-  const answered = revision ? history.find((entry) => entry.revision === revision) : history.at(-1);
-  return (answered?.variants?.find(({ id }) => id === variant) ?? answered)?.questions ?? [];
-}
-
 /** Returns the columns of the responses table. Each response is read against the revision that its user answered. */
 export function responseColumns(
   lines: ResponseLine[],
@@ -40,7 +35,8 @@ export function responseColumns(
   function otherData(line: ResponseLine): unknown {
     if (!isObject(line.data)) return line.data;
     const shown = askedIn(line, history).filter((asked) => counterpartOf(asked, questions));
-    const fields = extraFields(shown, line.data);
+    const earlier = earlierAnswersOf(line, history).filter(({ question }) => counterpartOf(question, questions));
+    const fields = extraFields(shown, line.data).filter(([name]) => !earlier.some(({ key }) => key === name));
     return fields.length > 0 ? Object.fromEntries(fields) : null;
   }
   return [
@@ -63,8 +59,8 @@ export function responseColumns(
       .map((question) => ({
         header: question.title,
         cell: (line: ResponseLine) => {
-          const asked = askedIn(line, history).find((candidate) => counterpartOf(candidate, questions) === question);
-          return <Answer question={asked} data={fieldsOf(line.data)} topics={openedTopics} />;
+          const answer = answerTo(question, line, { questions, history });
+          return <Answer question={answer?.question} data={answer?.data ?? {}} topics={openedTopics} />;
         },
       })),
     lines.some(({ data }) => fieldsOf(data)[PAGE]) && {

@@ -31,7 +31,10 @@ export default function SamplePage(): ReactNode {
     <Page title="Sample page" description="This page stands in for your app. Campaigns appear here." actions={actions}>
       <ErrorNotice error={reset.error} isWrite />
       {!reset.isPending && <Connection />}
-      <Card title="Results" description="Answers on this page count as responses, until you reset the sample user.">
+      <Card
+        title="Results"
+        description="An answer on this page counts only until the campaign has a real response, and never towards a quota. Resetting the sample user removes it from the totals."
+      >
         <Loaded query={query}>{({ campaigns }) => <RunningCampaigns campaigns={campaigns} />}</Loaded>
       </Card>
     </Page>

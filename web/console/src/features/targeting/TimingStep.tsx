@@ -88,7 +88,7 @@ function TriggerCard({ form, onChange, definition }: TargetingStepProps): ReactN
             <DurationField
               label="Expires after"
               placeholder="1 hour"
-              hint="If not shown by then, it waits for the next event."
+              hint="If not shown by then, it waits for the next event. If this is empty, an event from your backend waits 7 days for a user who is offline."
               {...bind("expires")}
             />
           </div>

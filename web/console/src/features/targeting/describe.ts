@@ -47,8 +47,7 @@ export function describeSettings(definition: Definition, followed: Campaign[] = 
     Trigger: trigger
       ? `Shown ${describeTrigger(trigger)}`
       : automatic !== false && "Shown without waiting for an event",
-    "Trigger expiry":
-      trigger && `Waits for the next event if not shown within ${describeDuration(trigger.expires ?? "1h")}`,
+    "Trigger expiry": trigger && describeExpiry(trigger),
     Start: starts_at ? describeTime(starts_at) : "At launch",
     End: ends_at ? describeTime(ends_at) : "No end date",
     Quota: quotas.length > 0 && `Stops once ${formatList(quotas, "or")}`,
@@ -90,6 +89,13 @@ export function describeTrigger({ event, match, count, delay }: Schemas["Trigger
   const ordinal = (count ?? 1) === 1 ? "first" : `${formatNumber(count)}${suffix}`;
   const where = match && Object.keys(match).length > 0 ? ` where ${describeCondition(match)}` : "";
   return `${wait} after the ${ordinal} ${describeValue(event)} event${where}`;
+}
+
+function describeExpiry({ expires }: Schemas["Trigger"]): string {
+  const limit = expires
+    ? describeDuration(expires)
+    : "1 hour, or 7 days if your backend sends the event while the user is offline";
+  return `Waits for the next event if not shown within ${limit}`;
 }
 
 function describeDelivery(engagement: Engagement): Sentences {

@@ -4,6 +4,8 @@ import { Link } from "react-router";
 import { revisionsQuery } from "@/api/campaigns";
 import type { Schemas } from "@/api/types";
 import { AnswerList } from "@/features/results/AnswerList";
+import { toHistory } from "@/features/results/queries";
+import { earlierAnswersOf } from "@/features/results/questions/answers";
 import { formatDateTime, humanize } from "@/lib/format";
 import { campaignPath } from "@/lib/paths";
 import { ErrorNotice } from "@/ui/Notice";
@@ -36,10 +38,12 @@ export function Answers({ user }: { user: string }): ReactNode {
   );
 }
 
-function UserResponse({ campaign: id, at, state, data, revision }: Schemas["ExportedResponse"]): ReactNode {
+function UserResponse(response: Schemas["ExportedResponse"]): ReactNode {
+  const { campaign: id, at, state, data, revision } = response;
   const { data: revisions = [], error, isPending } = useQuery(revisionsQuery(id));
   // An edit can move buttons and remove choices. Without the answered revision, the data is shown as it was sent.
   const answered = revisions.find((entry) => entry.revision === revision);
+  const earlier = earlierAnswersOf(response, toHistory(revisions));
   return (
     <div>
       <div className="heading">
@@ -51,7 +55,7 @@ function UserResponse({ campaign: id, at, state, data, revision }: Schemas["Expo
         </span>
       </div>
       <ErrorNotice error={error} />
-      {!isPending && <AnswerList data={data} payload={answered?.definition.engagement.payload} />}
+      {!isPending && <AnswerList data={data} payload={answered?.definition.engagement.payload} earlier={earlier} />}
     </div>
   );
 }

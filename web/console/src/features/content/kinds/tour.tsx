@@ -79,8 +79,8 @@ export function TourFields(tour: Binding<Tour>): ReactNode {
         <Checkbox
           label="Keep the tour visible if a target is missing"
           hint="From the second stop on, users always have a way to continue. Otherwise the tour hides until the target appears."
-          value={tour.value.if_missing === "show"}
-          onChange={(isOn) => at(tour, "if_missing").set(isOn ? "show" : undefined)}
+          value={tour.value.if_missing !== "wait"}
+          onChange={(isOn) => at(tour, "if_missing").set(isOn ? "show" : "wait")}
         />
         <FlagInput
           label="Record each user's stops"

@@ -66,7 +66,10 @@ export function ChoiceFields(question: Binding<ChoiceQuestion>): ReactNode {
     <>
       <h3>Choices</h3>
       {isLocked && (
-        <p className="muted small">A renamed choice keeps its answers. Add a new choice to count from zero.</p>
+        <p className="muted small">
+          A reworded choice counts from zero, unless you keep its answers under Review. A spelling correction keeps
+          them.
+        </p>
       )}
       <ItemList list={list} noun="choice" layout="rows" min={2} max={CHOICES_MAX} add={add} staysLast={isExclusive}>
         {(choice, index) => (

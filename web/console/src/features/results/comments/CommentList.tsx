@@ -6,12 +6,11 @@ import { Loaded } from "@/ui/Page";
 import { type Filter, narrow } from "../filters/filter";
 import { ResponsesLink } from "../filters/ResponsesLink";
 import { type ResponseLine, useResponses, useSummary } from "../queries";
-import { counterpartOf } from "../questions/history";
-import { fieldsOf, own } from "../questions/model";
+import { answerTo } from "../questions/answers";
+import { own } from "../questions/model";
 import { RatingBadge } from "../questions/rating";
 import { headlineOf } from "../questions/score";
 import type { ResponseData } from "../ResponseView";
-import { askedIn } from "../responseColumns";
 import { type CommentField, commentOf, filterNameOf } from "./fields";
 import { Highlighted } from "./Highlighted";
 import { foldCase, isAddress, patternOf } from "./keywords";
@@ -43,7 +42,7 @@ export function CommentList({ data, fields, search }: CommentListProps): ReactNo
         </strong>
         {headline && score != null && ` · ${headline.label}\u00a0${headline.format(score)}`}
       </p>
-      {search && <TopicCount {...{ lines, fields, search }} />}
+      {search && <TopicCount {...{ lines, data, fields, search }} />}
       <Loaded query={page}>
         {() =>
           lines.length > 0 && (
@@ -68,10 +67,10 @@ export function CommentList({ data, fields, search }: CommentListProps): ReactNo
 }
 
 /** The search also finds parts of words, so a new topic can have fewer comments. */
-function TopicCount({ lines, fields, search }: Omit<CommentListProps, "data"> & { lines: ResponseLine[] }): ReactNode {
+function TopicCount({ lines, data, fields, search }: CommentListProps & { lines: ResponseLine[] }): ReactNode {
   const pattern = patternOf(search, "words");
   const hasKeyword = (text: string): boolean => !isAddress(text) && foldCase(text).search(pattern) >= 0;
-  const count = lines.filter((line) => fields.some((field) => hasKeyword(commentOf(line, field)))).length;
+  const count = lines.filter((line) => fields.some((field) => hasKeyword(commentOf(line, field, data)))).length;
   if (count === lines.length) return null;
   return (
     <p className="muted small screen-only">
@@ -80,29 +79,21 @@ function TopicCount({ lines, fields, search }: Omit<CommentListProps, "data"> & 
   );
 }
 
-function Comment({
-  line,
-  data: { questions, history, openedTopics },
-  fields,
-  search,
-}: CommentListProps & { line: ResponseLine }): ReactNode {
-  const asked = askedIn(line, history).flatMap((question) => counterpartOf(question, questions) ?? []);
+function Comment({ line, data, fields, search }: CommentListProps & { line: ResponseLine }): ReactNode {
+  const { questions, openedTopics } = data;
   const headline = headlineOf(questions);
   // A bare number would not show which of several ratings it is.
   const rating = headline?.subject ? undefined : headline?.ratings[0];
-  const value = rating && asked.includes(rating) && own(fieldsOf(line.data), rating.id);
-  // If an edit has reused an ID, the answer belongs to the question that this user was asked.
-  const isOtherQuestion = ({ id, name }: CommentField): boolean =>
-    asked.some((question) => question.id === id && `answer.${question.key}` !== name);
+  const value = rating && own(answerTo(rating, line, data)?.data, rating.id);
   return (
     <li className="result-quote">
       {fields
-        .filter((field) => commentOf(line, field) && !isOtherQuestion(field))
+        .filter((field) => commentOf(line, field, data))
         .map((field) => (
           <div key={field.name}>
             {fields.length > 1 && <p className="muted small">{field.title}</p>}
             <p className="user-text">
-              <Highlighted text={commentOf(line, field)} topics={openedTopics} search={search} />
+              <Highlighted text={commentOf(line, field, data)} topics={openedTopics} search={search} />
             </p>
           </div>
         ))}

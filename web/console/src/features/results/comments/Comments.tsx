@@ -78,9 +78,7 @@ function CommentsCard({ data, fields }: { data: ResponseData; fields: CommentFie
               <Button onClick={() => setDialog({ keyword: typed.trim() })}>Save as topic</Button>
             )}
           </div>
-          {stored.isFetched && (
-            <FrequentWords {...{ campaign, fields, commented, total, hasTopics }} onPick={setTyped} />
-          )}
+          {stored.isFetched && <FrequentWords {...{ data, fields, commented, total, hasTopics }} onPick={setTyped} />}
           <CommentList {...{ data, fields, search }} />
         </div>
       </div>

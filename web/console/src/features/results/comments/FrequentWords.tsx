@@ -1,9 +1,9 @@
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { fetchResponses } from "@/api/campaigns";
-import type { Campaign } from "@/api/types";
 import { Button } from "@/ui/Button";
 import { narrow, type Selection, TOPIC } from "../filters/filter";
+import type { ResponseData } from "../ResponseView";
 import { type CommentField, commentOf } from "./fields";
 import { frequentWords } from "./words";
 
@@ -11,7 +11,7 @@ const SAMPLE_SIZE = 500;
 const MAX_AGE_MS = 60_000;
 
 interface FrequentWordsProps {
-  campaign: Campaign;
+  data: ResponseData;
   fields: CommentField[];
   /** Selects the responses with a comment, of which there are `total`. */
   commented: Selection;
@@ -21,21 +21,15 @@ interface FrequentWordsProps {
 }
 
 /** Suggests words from the newest comments that have no topic. */
-export function FrequentWords({
-  campaign,
-  fields,
-  commented,
-  total,
-  hasTopics,
-  onPick,
-}: FrequentWordsProps): ReactNode {
+export function FrequentWords({ data, fields, commented, total, hasTopics, onPick }: FrequentWordsProps): ReactNode {
+  const { campaign, history } = data;
   const selection = hasTopics ? narrow(commented, [TOPIC, "unset", ""]) : commented;
   const query = { ...selection, limit: Math.min(total, SAMPLE_SIZE) };
   const { data: words = [] } = useQuery({
-    queryKey: ["results", campaign.id, campaign.created_at, ["words", query]],
+    queryKey: ["results", campaign.id, campaign.created_at, ["words", query, history.length]],
     queryFn: async ({ signal }) => {
       const { lines } = await fetchResponses(campaign.id, query, signal);
-      return frequentWords(lines.map((line) => fields.map((field) => commentOf(line, field)).join("\n")));
+      return frequentWords(lines.map((line) => fields.map((field) => commentOf(line, field, data)).join("\n")));
     },
     staleTime: MAX_AGE_MS,
     placeholderData: keepPreviousData,

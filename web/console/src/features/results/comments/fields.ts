@@ -3,6 +3,8 @@
 import { asBuiltIn } from "@/features/content/payload";
 import { anyOf } from "../filters/filter";
 import type { ResponseLine } from "../queries";
+import { askedIn, earlierAnswersOf } from "../questions/answers";
+import { counterpartOf, type History } from "../questions/history";
 import { fieldsOf, formatValue, OTHER, own, type ResultQuestion } from "../questions/model";
 
 export interface CommentField {
@@ -30,4 +32,15 @@ export function commentFieldsOf(questions: ResultQuestion[], payload: unknown): 
 
 export const filterNameOf = (fields: CommentField[]): string => anyOf(fields.map(({ name }) => name));
 
-export const commentOf = ({ data }: ResponseLine, { id }: CommentField): string => formatValue(own(fieldsOf(data), id));
+/** Returns a response's comment. If an edit has reused an ID, it belongs to the question that the user was asked. */
+export function commentOf(
+  line: ResponseLine,
+  { id, name }: CommentField,
+  { questions, history }: { questions: ResultQuestion[]; history: History },
+): string {
+  const nameOf = (asked: ResultQuestion): string => `answer.${(counterpartOf(asked, questions) ?? asked).key}`;
+  const isOtherQuestion = askedIn(line, history).some((asked) => asked.id === id && nameOf(asked) !== name);
+  const latest = isOtherQuestion ? undefined : own(fieldsOf(line.data), id);
+  const earlier = earlierAnswersOf(line, history).find(({ question }) => nameOf(question) === name);
+  return formatValue(latest ?? own(earlier?.data, id));
+}

@@ -1,22 +1,23 @@
 import type { ReactNode } from "react";
 import { formatNumber, plural } from "@/lib/format";
 import { Card } from "@/ui/Page";
-import type { ResponseLine, Summary } from "../queries";
-import { fieldsOf, numberedTitle, own, type ResultQuestion } from "./model";
+import type { Summary } from "../queries";
+import type { Answer } from "./answers";
+import { numberedTitle, own, type ResultQuestion } from "./model";
 import { countsOf } from "./view";
 import { viewOf } from "./viewOf";
 
 interface QuestionCardProps {
   question: ResultQuestion;
   summary: Summary;
-  latest: ResponseLine[];
+  latest: Answer[];
   shown: number | null;
 }
 
 export function QuestionCard({ question, summary, latest, shown }: QuestionCardProps): ReactNode {
   const counts = countsOf(summary.groups[0], question);
   const skipped = own(summary.progress, question.key)?.skipped;
-  const answers = latest.map(({ data }) => fieldsOf(data));
+  const answers = latest.map(({ data }) => data);
   // Comments are printed in their own card, contact details are never printed, and the funnel has every count.
   const isEmptyOnPaper = counts.count === 0 || (question.type === "text" && !question.isNumber);
   return (

@@ -13,12 +13,12 @@ export const TEXT_CONDITIONS: Condition[] = [
   { label: "Does not contain", operator: "lacks" },
 ];
 
-export function textView({ key, isNumber }: FreeText): QuestionView {
+export function textView({ id, key, isNumber }: FreeText): QuestionView {
   return {
     conditions: TEXT_CONDITIONS,
     measures: [{ id: "count", label: "Comments", read: ({ count }) => count, format: formatNumber }],
     render: (_, { latest }) => {
-      const answers = latest.map((data) => own(data, key));
+      const answers = latest.map((data) => own(data, id));
       const valid = answers.filter((answer) => typeof answer === "string" || (isNumber && typeof answer === "number"));
       return (
         <>

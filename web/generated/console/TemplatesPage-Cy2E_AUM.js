@@ -1,1 +1,0 @@
-import{TemplateGallery as e}from"./TemplateGallery-CnypFGLV.js";import{Br as t,kt as n}from"./index-BrvcY0S4.js";var r=t();function i(){return r.jsx(n,{title:`New campaign`,description:`Choose a template. You can change everything before you launch it.`,children:r.jsx(e,{})})}export{i as default};
