@@ -9,12 +9,13 @@
 //! |---|---|---|
 //! | Open deliveries | The replay buffer, and one per campaign and device | Settling |
 //! | Records | `limits.records_per_user` | The end of the window and its carry |
+//! | Late records, and the answers of 64 unfinished surveys | `limits.records_per_user` more | 31 days, or a nearly full ledger. They never cause a rejection. |
 //! | Permanent records | 16,384 more | A reset, or archiving or deleting their campaign. Those of direct publishes never expire. |
 //! | Assignments, remembered answers, imported completions | One per campaign | Archiving or deleting the campaign |
 //! | Unfinished responses that still count, and a dismissed checklist's ticks | One entry per campaign, with a response per merged ID | The next round's delivery, a reset, or archiving or deleting the campaign |
 //! | Former keys of responses that a merge has moved | One per response and merge | Deleting the response, or removing its campaign |
 //! | Listings, event counts | One per campaign | Ending the campaign through the API. Counts also expire. |
-//! | Attributes | 64, and 4 KiB in total | 400 days without an update (30 if anonymous) |
+//! | Attributes | 64, and 4 KiB in total | 400 days without an update, connection or event (30 if anonymous) |
 //! | Recorded event values | 1 KiB per trigger, delivery or record | The expiry of the trigger, the end of late answers, or retention |
 //! | Event IDs | 1,024 | 24 hours |
 //! | Showings that the cap counts | 20 | The end of the cap's period |
@@ -30,7 +31,7 @@
 //! | Conditions and names | `TARGETING_MAX_BYTES`, `TRIGGERS_MAX_BYTES` | The campaign's end, or its goal's last event |
 //! | Experiment buckets | About one per day of the goal's `within` | The next count after they mature, or removing the campaign |
 //! | Outcomes, with each segment's dictionary | `outcomes.max_bytes` | `outcomes.keep`, or newer outcomes |
-//! | IDs and lifetimes of removed campaigns, for retention | The campaigns removed since the oldest outcome | The expiry of their outcomes, or of the answers in them |
+//! | IDs and lifetimes of removed campaigns | The campaigns whose answers are still in the outcomes | Clearing those answers, within seconds |
 //! | Pending duplicates of merged IDs | The unfinished responses that they replace | The merge service, within seconds |
 //! | Named readers and webhooks | 64 | Only deleting them, so no position is lost |
 //! | Notes: small values that other modules store, such as webhook definitions | 64 | Deleting them |

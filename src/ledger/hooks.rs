@@ -3,28 +3,31 @@
 //! An `index` is the delivery's position in the user's replay buffer.
 
 use super::features::{
-    cap, checklists, deliveries, event_values, experiments, follow_up, imports, lapse, moves, recording, requests, rounds, targeting,
+    cap, checklists, deliveries, eligibility, event_values, experiments, follow_up, imports, lapse, moves, recording, requests, rounds, survey_answers, targeting,
     test_delivery, triggers, unfinished, visitors,
 };
+use super::features::survey_answers::Combined;
 use super::model::effect::Offer;
 use super::model::reply::Confirm;
 use super::model::{Ack, Attach, DeviceId, EngagementId, LedgerTime, Payload, State};
 use super::outcomes::outcome::Reason;
 use super::responses::{Cause, ResponseChange, ResponseKey};
-use super::user::ack::Progress;
+use super::user::ack::{Contact, Progress};
 use super::user::{Context, Delivery, Ending, Settled, User};
 
 // Each of these steps concerns only one feature.
-pub(super) use super::features::checklists::keep_late_ticks;
+pub(super) use super::features::checklists::{keep_late_ticks, without_ended_items};
 pub(super) use super::features::deliveries::personal_values;
 pub(super) use super::features::eligibility::{is_ineligible_for, is_still_targeted, withdraw_ineligible};
 pub(super) use super::features::requests::{is_requested_again, may_access};
 pub(super) use super::features::rounds::schedule_repeat;
+pub(super) use super::features::survey_answers::{data_for_device, late_answer_to_store, was_offered_answers};
 pub(super) use super::features::test_delivery::find_record as find_test_record;
 
 pub(super) fn on_attach(user: &mut User, context: &Context<'_>, attach: &Attach) {
     if context.link_campaign(&attach.device).is_none() {
         targeting::mark_identified(user);
+        targeting::mark_active(user, context);
         visitors::set_visited_at(user, attach.is_visitor.then_some(context.at));
     }
 }
@@ -42,6 +45,7 @@ pub(super) fn before_offers(user: &mut User, context: &mut Context<'_>) {
 
 pub(super) fn may_offer(user: &User, context: &Context<'_>, delivery: &Delivery) -> bool {
     context.campaigns.may_offer(&delivery.content, delivery.state)
+        && !eligibility::is_postponed(context, delivery)
         && is_still_targeted(user, context, delivery)
         && cap::wait(user, context.campaigns, delivery, context.at, context.settings.version).is_none()
 }
@@ -75,8 +79,11 @@ pub(super) fn on_max_offers(user: &mut User, context: &Context<'_>, index: usize
 }
 
 pub(super) fn personalize_offer(user: &User, context: &Context<'_>, delivery: &Delivery, offer: &mut Offer) {
-    offer.values = personal_values(user, context.campaigns, delivery);
-    offer.data = checklists::with_missing_ticks(user, context, delivery, delivery.data()).or(offer.data.take());
+    offer.values = personal_values(user, context, delivery);
+    offer.data = checklists::with_missing_ticks(user, context, delivery, delivery.data()).or_else(|| data_for_device(context, delivery));
+    if let Some(payload) = without_ended_items(user, context, delivery) {
+        offer.payload = payload;
+    }
 }
 
 pub(super) fn after_offers(user: &mut User, context: &Context<'_>) {
@@ -86,32 +93,57 @@ pub(super) fn after_offers(user: &mut User, context: &Context<'_>) {
     event_values::free_unneeded(user, context);
 }
 
-/// An ack whose data was extended or dropped.
+/// An ack that applies in place of the one that a device has sent.
 pub(super) struct AmendedAck {
     pub ack: Ack,
-    lacked_ticks: bool,
+    pub reason: Amendment,
 }
 
-/// Adds a checklist's stored ticks to an ack, and drops data for which a visitor has no capacity.
-pub(super) fn before_ack(user: &User, context: &Context<'_>, delivery: &Delivery, ack: &Ack) -> Option<AmendedAck> {
-    let data = ack.data.as_ref()?;
+/// Why an ack was amended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Amendment {
+    /// A visitor has no capacity for its data.
+    NoCapacity,
+    /// It lacked some of a checklist's ticks.
+    LackedTicks,
+    /// See [`Combined::Continued`].
+    Continued,
+    /// See [`Combined::Filled`].
+    Filled { is_sent_data: bool },
+}
+
+/// Combines an ack with a survey's stored answers or a checklist's ticks, and drops data for which a visitor has no
+/// capacity.
+pub(super) fn before_ack(user: &User, context: &Context<'_>, delivery: &Delivery, device: &DeviceId, contact: Contact, ack: &Ack) -> Option<AmendedAck> {
     if visitors::exceeds_limit(user, context, delivery, ack) {
-        return Some(AmendedAck { ack: Ack { data: None, ..ack.clone() }, lacked_ticks: false });
+        return Some(AmendedAck { ack: Ack { data: None, ..ack.clone() }, reason: Amendment::NoCapacity });
     }
+    match survey_answers::combine(context, delivery, device, contact, ack) {
+        Some(Combined::Continued(ack)) => return Some(AmendedAck { ack, reason: Amendment::Continued }),
+        Some(Combined::Filled { ack, is_sent_data }) => return Some(AmendedAck { ack, reason: Amendment::Filled { is_sent_data } }),
+        None => {}
+    }
+    let data = ack.data.as_ref()?;
     let mut ack = Ack { data: Some(checklists::with_missing_ticks(user, context, delivery, Some(data))?), ..ack.clone() };
     if visitors::exceeds_limit(user, context, delivery, &ack) {
         ack.data = None;
     }
-    Some(AmendedAck { ack, lacked_ticks: true })
+    Some(AmendedAck { ack, reason: Amendment::LackedTicks })
 }
 
 /// Tells the sender about the amendment.
-pub(super) fn after_amended_ack(user: &mut User, context: &mut Context<'_>, device: &DeviceId, amended: &AmendedAck, reply: &mut Confirm) {
-    if amended.ack.data.is_none() {
-        reply.stored = Some(false);
+pub(super) fn after_amended_ack(user: &mut User, context: &mut Context<'_>, device: &DeviceId, sent: &Ack, amended: &AmendedAck, reply: &mut Confirm) {
+    match amended.reason {
+        Amendment::Filled { is_sent_data } => reply.stored = sent.data.as_ref().map(|_| is_sent_data),
+        _ if amended.ack.data.is_none() => reply.stored = Some(false),
+        _ => {}
     }
-    if let Some(index) = user.buffer.find(&amended.ack.key(), device).filter(|_| amended.lacked_ticks) {
-        checklists::share_ticks(user, context, index);
+    let Some(index) = user.buffer.find(&sent.key(), device) else { return };
+    match amended.reason {
+        Amendment::LackedTicks => checklists::share_ticks(user, context, index),
+        // The view has closed on that device, although the survey goes on.
+        Amendment::Filled { .. } if sent.is_dismiss => user.buffer.get_mut(index).release(device),
+        _ => {}
     }
 }
 
@@ -193,6 +225,7 @@ pub(super) fn record_to_store(user: &mut User, context: &Context<'_>, delivery: 
 
 pub(super) fn on_settled(user: &mut User, context: &mut Context<'_>, delivery: &Delivery, record: &Settled) {
     follow_up::remember_answers(user, context, record, delivery.data(), delivery.data_revision());
+    survey_answers::keep_unfinished(user, context, delivery, record);
 }
 
 /// Stores the response for a late answer. `record` does not have the answer yet.

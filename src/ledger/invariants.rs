@@ -56,6 +56,7 @@ impl Ledger {
         ensure(expected.counts == self.counts, || {
             format!("stored counts are {:?}, but the users add up to {:?}", self.counts, expected.counts)
         })?;
+        ensure(expected.late_bytes == self.late_bytes, || "the size of the late records does not match the users".to_string())?;
         self.check_totals()?;
         if self.cleanup.is_none() && self.settings.version.frees_campaign_records() {
             self.check_freed()?;
@@ -79,7 +80,8 @@ impl Ledger {
             let participations = user.participations.iter().filter(|own| own.has_leftovers(&self.campaigns)).map(|own| own.campaign_number);
             let listings = user.profile.iter().flat_map(|profile| &profile.listed).map(|listing| listing.campaign_number);
             let counts = user.targeting().into_iter().flat_map(|targeting| &targeting.progress).map(|progress| progress.campaign_number);
-            let mut numbers = open.chain(records).chain(participations).chain(listings).chain(counts);
+            let late = user.late_records.of_campaigns().map(|(_, number)| number);
+            let mut numbers = open.chain(records).chain(late).chain(participations).chain(listings).chain(counts);
             if let Some(number) = numbers.find(|number| self.campaigns.frees_user_state(*number)) {
                 return Err(InvariantViolation(format!("user {} has state of deleted or archived campaign number {number}", stored.id())));
             }

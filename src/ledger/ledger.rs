@@ -57,6 +57,9 @@ pub struct Ledger {
     pub(super) merged_count: u64,
     /// Derived sums over all users.
     pub(super) counts: Counts,
+    /// Derived: the size of all late records, and of the users who have nothing else. `counts` leaves it out, so that
+    /// late records never cause a rejection.
+    pub(super) late_bytes: u64,
 }
 
 /// One user's contribution to the ledger's indexes and totals.
@@ -64,6 +67,7 @@ pub struct Ledger {
 pub(super) struct UserTotals {
     due: Option<LedgerTime>,
     counts: Counts,
+    late_bytes: u64,
     /// The campaign change count at the user's last visit. `None` if the user has no devices.
     visited_change: Option<u64>,
     is_merging: bool,
@@ -76,16 +80,20 @@ impl UserTotals {
         if user.is_empty() {
             return UserTotals::default();
         }
+        let (ledger_bytes, late_bytes) = match user.has_only_late_records() {
+            true => (0, user.bytes() + user.late_records.bytes()),
+            false => (user.bytes(), user.late_records.bytes()),
+        };
         let counts = Counts {
             users: 1,
             devices: user.devices.len() as u64,
             buffered_deliveries: user.buffered_count(),
             buffered_bytes: user.buffered_bytes(),
-            ledger_bytes: user.bytes(),
+            ledger_bytes,
         };
         let (is_merging, is_merged) = (user.open_merges().next().is_some(), user.merged_into().is_some());
         let visited_change = (!user.devices.is_empty()).then(|| user.visited_change());
-        UserTotals { due: user.due, counts, visited_change, is_merging, is_merged }
+        UserTotals { due: user.due, counts, late_bytes, visited_change, is_merging, is_merged }
     }
 }
 
@@ -103,6 +111,7 @@ impl Ledger {
             Err(redirected) => Reply::Merged(redirected),
         });
         self.free_ended_campaigns();
+        self.schedule_eviction();
         self.storage_effects.has_erased |= self.storage_effects.responses.iter().any(|change| matches!(change, ResponseChange::Delete(..)));
         self.response_sequence += self.storage_effects.responses.len() as u64;
         self.storage_effects.evicted_outcomes = std::mem::take(&mut self.outcomes.evicted);
@@ -133,8 +142,10 @@ impl Ledger {
         effects: &mut Vec<Effect>,
         change: impl FnOnce(&mut User, &mut Context<'_>) -> R,
     ) -> Option<R> {
+        let has_room_for_late_records = self.has_room_for_late_records();
         let user = self.users.get_mut(id)?;
         let before = UserTotals::of(user);
+        self.campaigns.is_counting_sample = id.is_sample() && self.settings.version.separates_sample_user();
         let bytes_left = visitors::ledger_bytes_max(user, &self.settings).saturating_sub(self.counts.ledger_bytes);
         let mut context = Context {
             at: self.now,
@@ -156,8 +167,14 @@ impl Ledger {
         user.make_offers(&mut context);
         user.ask_for_use(&mut context);
         user.update_unseen_timers(&context);
+        let evicted_count = match has_room_for_late_records {
+            true => user.late_records.limit(self.settings.records_max as usize),
+            false => user.late_records.evict(),
+        };
         user.drop_unused_state(self.settings.version);
         deliveries::mark_visited(user, &context);
+        self.campaigns.is_counting_sample = false;
+        self.storage_effects.evicted_late_records += evicted_count as u64;
         user.due = user.next_due(self.now, &self.settings);
         let after = UserTotals::of(user);
         if user.is_empty() {
@@ -197,6 +214,7 @@ impl Ledger {
             (true, true) | (false, false) => {}
         }
         self.merged_count = self.merged_count + u64::from(after.is_merged) - u64::from(before.is_merged);
+        self.late_bytes = self.late_bytes + after.late_bytes - before.late_bytes;
         let (counts, before, after) = (&mut self.counts, before.counts, after.counts);
         counts.users = counts.users + after.users - before.users;
         counts.devices = counts.devices + after.devices - before.devices;

@@ -56,7 +56,7 @@
 //!
 //! # Terms
 //!
-//! `docs/reference/glossary.md` defines the product's terms, and `docs/spec/guarantees.md` the guarantees G1 to G15.
+//! `docs/reference/glossary.md` defines the product's terms, and `docs/spec/guarantees.md` the guarantees G1 to G16.
 //!
 //! - A **window** is the period in which an ID is delivered once. The user's **session window** is the default.
 //! - An ack for **step 0** means "shown". It settles the delivery if the engagement has `settle_on: shown`.
@@ -66,6 +66,7 @@
 //! - A **spread** is a device-scoped engagement. Each device gets its own delivery of it.
 //! - A **holder** is a device that has a delivery on screen. There are several only with `targets: all`.
 //! - A **record** is what the ledger retains of a settled delivery, to block redelivery and confirm late acks.
+//! - A **late record** is a record that has expired, and is kept only to store a late answer.
 //! - The **carry** is the time after settling during which a record also blocks redelivery in the next window.
 
 pub mod model;

@@ -54,6 +54,26 @@ impl Ledger {
         self.used_bytes() + USER_BYTES <= self.settings.ledger_bytes_max
     }
 
+    /// Returns whether the user of a command may keep late records. Usually the eviction has made room long before.
+    pub(in crate::ledger) fn has_room_for_late_records(&self) -> bool {
+        !self.has_reached_with_late_records(100)
+    }
+
+    /// Starts the scan that evicts late records, if they leave too little room.
+    pub(in crate::ledger) fn schedule_eviction(&mut self) {
+        if self.late_bytes > 0 && self.cleanup.is_none() && self.has_reached_with_late_records(EVICTION_START_PERCENT) {
+            self.schedule_cleanup();
+        }
+    }
+
+    pub(super) fn evicts_late_records(&self) -> bool {
+        self.has_reached_with_late_records(EVICTION_END_PERCENT)
+    }
+
+    fn has_reached_with_late_records(&self, percent: u128) -> bool {
+        u128::from(self.used_bytes() + self.late_bytes) * 100 >= u128::from(self.settings.ledger_bytes_max) * percent
+    }
+
     fn used_bytes(&self) -> u64 {
         self.counts.ledger_bytes + self.erased_sign_outs.bytes()
     }
@@ -62,6 +82,10 @@ impl Ledger {
         u128::from(self.used_bytes()) * 100 >= u128::from(self.settings.ledger_bytes_max) * percent
     }
 }
+
+/// The percentages of the limit at which the eviction of late records starts and ends.
+const EVICTION_START_PERCENT: u128 = 90;
+const EVICTION_END_PERCENT: u128 = 80;
 
 /// The percentage of the limit from which imports and lists also reject known users. Otherwise a list of the users whom
 /// an import has created could still fill the ledger.

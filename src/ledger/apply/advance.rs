@@ -24,6 +24,7 @@ impl Ledger {
         self.sweep(effects);
         self.clean_up(effects);
         self.outcomes.pass_time(&self.settings, self.now, self.campaigns.exist_since());
+        self.clear_removed_campaigns();
         self.free_removed_campaigns();
         due.iter().for_each(|id| self.users.mark_packable(id));
         self.pack();
@@ -91,10 +92,10 @@ impl Ledger {
     /// Returns the time at which the owner should propose the next `Advance`.
     #[must_use]
     pub fn next_due(&self) -> Option<LedgerTime> {
-        let packing = self.users.needs_packing().then_some(self.now);
+        let immediate = (self.users.needs_packing() || self.is_clearing_removed_campaigns()).then_some(self.now);
         let outcomes = self.outcomes.next_due(&self.settings, self.now, self.campaigns.exist_since());
         let cleanup = self.cleanup.as_ref().map(|cleanup| cleanup.next_at);
-        [self.expiry.next(), self.campaigns.next_due(self.now), cleanup, packing, outcomes, self.erased_sign_outs.next_due()]
+        [self.expiry.next(), self.campaigns.next_due(self.now), cleanup, immediate, outcomes, self.erased_sign_outs.next_due()]
             .into_iter()
             .flatten()
             .min()

@@ -7,7 +7,7 @@
 //! | Removed | Also the moves of its responses, which could be deleted until then |
 //!
 //! The sweep skips cold users, who own most of this data. A separate, slower scan therefore visits all users after a
-//! campaign is withdrawn, and after the responses' retention changes.
+//! campaign is withdrawn, and after the responses' retention changes. In a nearly full ledger, it also evicts late records.
 
 use serde::{Deserialize, Serialize};
 
@@ -62,10 +62,11 @@ impl Ledger {
     pub(crate) fn clean_up(&mut self, effects: &mut Vec<Effect>) {
         let Some(cleanup) = self.cleanup.take_if(|cleanup| cleanup.next_at <= self.now) else { return };
         let (mut found, mut examined, mut after) = (Vec::new(), 0, None);
+        let evicts = self.evicts_late_records();
         for stored in self.users.iter_after(cleanup.after.as_ref()) {
             let user = stored.user(self.settings.window_carry);
-            examined += 1 + user.settled.len() + user.listings_count();
-            if has_leftovers(&user, &self.campaigns, self.settings.version) {
+            examined += 1 + user.settled.len() + user.late_records.len() + user.listings_count();
+            if has_leftovers(&user, &self.campaigns, self.settings.version) || evicts && !user.late_records.is_empty() {
                 found.push(stored.id().clone());
             }
             if found.len() >= CHANGED_MAX || examined >= EXAMINED_MAX {
@@ -79,7 +80,12 @@ impl Ledger {
         }
         for id in &found {
             self.load(id);
-            self.with_user(id, effects, free_leftovers);
+            let evicts = self.evicts_late_records();
+            let evicted_count = self.with_user(id, effects, |user, context| {
+                free_leftovers(user, context);
+                if evicts { user.late_records.evict() } else { 0 }
+            });
+            self.storage_effects.evicted_late_records += evicted_count.unwrap_or(0) as u64;
             self.users.mark_packable(id);
         }
         if after.is_some() {
@@ -99,6 +105,7 @@ fn has_leftovers(user: &User, campaigns: &Campaigns, version: Version) -> bool {
         || user.participations.iter().any(|own| own.has_leftovers(campaigns))
         || event_values::is_outdated(user, campaigns, version)
         || user.settled.iter().any(|record| is_leftover(&record, campaigns, version))
+        || user.late_records.of_campaigns().any(|(_, number)| campaigns.frees_user_state(number))
         || version.frees_campaign_records() && open.any(|number| campaigns.frees_user_state(number))
 }
 
@@ -116,6 +123,10 @@ pub(crate) fn free_leftovers(user: &mut User, context: &mut Context<'_>) {
         }
     }
     user.participations = user.participations.iter().filter_map(|own| own.without_leftovers(context.campaigns)).collect();
+    let freed: Vec<_> = user.late_records.of_campaigns().filter(|(_, number)| context.campaigns.frees_user_state(*number)).collect();
+    for (key, _) in freed {
+        user.late_records.remove(&key.id, Some(key.window));
+    }
     let records: Vec<Settled> = user.settled.iter().filter(|record| is_leftover(record, context.campaigns, version)).collect();
     for record in &records {
         user.remove_record(context, record);

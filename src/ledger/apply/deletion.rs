@@ -1,12 +1,15 @@
-//! Applies the deletion of responses, and removes expired answers from the outcome log.
+//! Applies the deletion of responses, and removes expired answers and those of removed campaigns from the outcome log.
 
 use crate::ledger::campaign::Campaign;
 use crate::ledger::features::deletion::{self, AnswerDeletion};
 use crate::ledger::ledger::Ledger;
-use crate::ledger::model::{Effect, LedgerTime, Reply};
+use crate::ledger::model::{Effect, LedgerTime, Millis, Reply};
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::responses::deletion::{Deletion, DeletionReply, Expiry, ExpiryProgress, Part, RemovedCampaign};
 use crate::ledger::responses::{ResponseChange, ResponseKey};
+
+/// Maximum number of outcome segments that one `Advance` clears of a removed campaign's answers.
+const CLEARED_SEGMENTS_MAX: usize = 4;
 
 impl Ledger {
     pub(crate) fn delete_responses(&mut self, deletions: Vec<Deletion>, expiry: Option<Expiry>, effects: &mut Vec<Effect>) -> Reply {
@@ -72,6 +75,9 @@ impl Ledger {
             } else {
                 deletion::delete_delivery_data(user, context, campaign, deletion)
             };
+            if answers != AnswerDeletion::Changed {
+                user.late_records.remove(campaign.id(), Some(deletion.key.window));
+            }
             if context.settings.version.deletes_exactly() {
                 deletion::delete_result(user, context, campaign, deletion, answers);
                 deletion::delete_ticks_and_moves(user, context, campaign, deletion, answers);
@@ -109,11 +115,33 @@ impl Ledger {
         until < expiry.cutoff
     }
 
-    /// Keeps what retention needs of a campaign that was just removed.
+    /// Keeps what is needed to clear the answers of a campaign that was just removed.
     pub(in crate::ledger) fn keep_removed_campaign(&mut self, campaign: &Campaign) {
         if !mutant!(RetentionSkipsRemoved) {
             let removed = RemovedCampaign { id: campaign.id().clone(), lifetime: campaign.created_at..=self.now };
             self.campaigns.collection.removed.push_back(removed);
+        }
+    }
+
+    /// Returns whether the outcome log still has answers of removed campaigns to clear.
+    pub(in crate::ledger) fn is_clearing_removed_campaigns(&self) -> bool {
+        self.settings.version.clears_removed_campaigns() && !self.campaigns.collection.removed.is_empty()
+    }
+
+    /// Clears the answers of removed campaigns in the next few segments of the outcome log.
+    pub(in crate::ledger) fn clear_removed_campaigns(&mut self) {
+        for _ in 0..CLEARED_SEGMENTS_MAX {
+            if !self.is_clearing_removed_campaigns() {
+                return;
+            }
+            let Some(RemovedCampaign { id, lifetime }) = self.campaigns.collection.removed.pop_front() else { return };
+            let (start, end) = lifetime.into_inner();
+            let rest = self.outcomes.end_of_segment_after(start).filter(|next| *next <= end);
+            let until = rest.map_or(end, |next| next.before(Millis(1)));
+            self.storage_effects.has_erased |= self.outcomes.clear_data(start..=until, None, |outcome| outcome.id == id);
+            if let Some(next) = rest {
+                self.campaigns.collection.removed.push_front(RemovedCampaign { id, lifetime: next..=end });
+            }
         }
     }
 

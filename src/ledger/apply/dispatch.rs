@@ -1,5 +1,6 @@
 //! Routes each command to the rule that decides it.
 
+use crate::ledger::user::ack::Carrier;
 use crate::ledger::audit::AuditEntry;
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::capacity::Capacity;
@@ -166,7 +167,7 @@ impl Ledger {
         // An ack on one of the user's connections refers to a delivery that this ledger already has, unless it is a
         // link's connection that has followed a merge.
         let may_arrive_by_merge = self.merging.contains(id) && (by.connection.is_none() || self.is_link(&by.device));
-        match self.with_user(id, effects, |user, context| user.ack(context, by, &ack)) {
+        match self.with_user(id, effects, |user, context| user.ack(context, by, &ack, Carrier::Other)) {
             None | Some(AckReply::Unknown { .. }) if may_arrive_by_merge => Reply::NotYet,
             reply => Reply::Ack(reply.unwrap_or(AckReply::Unknown { id: ack.id, window: ack.window })),
         }

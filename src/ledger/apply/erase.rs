@@ -13,6 +13,9 @@ impl Ledger {
     pub(crate) fn finish_erasure(&mut self, id: &UserId) {
         self.storage_effects.has_erased = true;
         self.campaigns.collection.forget_user(id);
+        if id.is_sample() {
+            self.campaigns.forget_sample_user();
+        }
         if self.settings.version.erase_anonymizes_outcomes() {
             self.outcomes.anonymize(id);
         }

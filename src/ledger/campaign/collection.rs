@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use serde::{Deserialize, Serialize};
 
+use super::experiment::Restart;
 use super::registry::{Campaigns, CatalogScope, StoredCampaign};
 use crate::ledger::model::{Content, EngagementId, LedgerTime, UserId, Version, impl_extensible};
 use crate::ledger::responses::PendingDuplicate;
@@ -35,6 +36,9 @@ pub(crate) struct Collection {
     /// The highest cutoff of retention under the settings before the one in `expiry`.
     #[serde(default)]
     pub earlier_cutoff: LedgerTime,
+    /// The experiments whose comparison an edit has restarted, by campaign number.
+    #[serde(default)]
+    pub restarts: BTreeMap<u64, Restart>,
 }
 impl_extensible!(
     Collection,
@@ -43,7 +47,8 @@ impl_extensible!(
     as_released: |_| false,
     until 2: |collection| !collection.blocks_visitors && collection.fits_3_fields(),
     until 3: Collection::fits_3_fields,
-    until 5: Collection::fits_5_fields
+    until 5: Collection::fits_5_fields,
+    until 8: |collection| collection.restarts.is_empty()
 );
 
 impl Collection {
@@ -52,7 +57,7 @@ impl Collection {
     }
 
     fn fits_5_fields(&self) -> bool {
-        self.removed.is_empty() && self.moves_since == LedgerTime(0) && self.earlier_cutoff == LedgerTime(0)
+        self.removed.is_empty() && self.moves_since == LedgerTime(0) && self.earlier_cutoff == LedgerTime(0) && self.restarts.is_empty()
     }
 
     /// Returns the time before which retention has deleted responses under any setting, or 0.
@@ -62,6 +67,7 @@ impl Collection {
 
     /// Returns whether the campaign had stored a response.
     pub(super) fn forget(&mut self, campaign: u64) -> bool {
+        self.restarts.remove(&campaign);
         self.answered.remove(&campaign)
     }
 

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::assignment::Assignment;
-use super::registry::Campaigns;
-use super::{Campaign, CampaignEnd};
+use super::registry::{Campaigns, Moment};
+use super::{Campaign, CampaignEnd, CampaignState};
 use crate::ledger::model::ids::EventName;
 use crate::ledger::model::{EngagementId, LedgerTime, Millis, Payload, UserId, VariantId, Version, impl_extensible};
 use crate::ledger::targeting::condition::Condition;
@@ -93,7 +93,7 @@ impl Goal {
     /// Returns a trigger that matches the same events. Nodes test events against goals in this form.
     #[must_use]
     pub(crate) fn to_trigger(&self) -> Trigger {
-        Trigger { event: self.event.clone(), condition: self.condition.clone(), count: 1, delay: Millis(0), expires: self.within }
+        Trigger { event: self.event.clone(), condition: self.condition.clone(), count: 1, delay: Millis(0), expires: self.within, waits_for_visit: false }
     }
 
     /// Returns the end of the bucket in which an assignment's `within` passes.
@@ -109,7 +109,7 @@ pub struct ArmCounts {
     pub assigned: i64,
     pub shown: i64,
     pub converted: i64,
-    /// Users whose `within` has passed.
+    /// Users whose `within` has passed, and who were assigned after the last edit of a variant.
     pub matured: i64,
     pub matured_converted: i64,
 }
@@ -141,6 +141,15 @@ pub(crate) struct Counters {
     all: [Tally; VARIANTS_MAX],
     /// The users who had not matured at the last change, by the time at which they do.
     recent: BTreeMap<LedgerTime, [Tally; VARIANTS_MAX]>,
+}
+
+/// The last edit of a variant's payload. Only the users who were assigned after it are compared, because the others have
+/// seen another version.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Restart {
+    at: LedgerTime,
+    /// The users who were assigned until then.
+    earlier: [Tally; VARIANTS_MAX],
 }
 
 impl Campaign {
@@ -203,6 +212,23 @@ impl Campaigns {
         arm.and_then(|_| self.get(campaign)?.variant(arm)).map(|variant| variant.id.clone())
     }
 
+    /// Restarts the comparison if this edition of a campaign changes what the users of a variant see.
+    pub(super) fn restart_if_edited(&mut self, campaign: &Campaign, Moment { at, version, .. }: Moment) {
+        let Some(before) = self.by_number(campaign.number).filter(|before| before.content_revision < campaign.content_revision) else {
+            return;
+        };
+        let is_comparing = before.open_goal(at).is_some() && campaign.state(at) != CampaignState::Ended;
+        if !version.restarts_edited_experiments() || !is_comparing || campaign.spec().edited_variants(before.spec()).is_empty() {
+            return;
+        }
+        let mut earlier = [Tally::default(); VARIANTS_MAX];
+        if let Some(counters) = self.experiments.get_mut(&campaign.number).map(Arc::make_mut) {
+            counters.recent.clear();
+            earlier = counters.all;
+        }
+        self.collection.restarts.insert(campaign.number, Restart { at, earlier });
+    }
+
     /// Adds an assignment to the counters if `sign` is 1, or subtracts it if `sign` is -1.
     pub(crate) fn count_assignment(&mut self, number: u64, assignment: Assignment, sign: i64, at: LedgerTime) {
         let Some(campaign) = self.by_number(number).filter(|campaign| campaign.frozen_at().is_none()) else { return };
@@ -214,7 +240,11 @@ impl Campaigns {
         while let Some(matured) = recent.first_entry().filter(|bucket| *bucket.key() <= at) {
             matured.remove();
         }
-        let bucket = matures_at.filter(|matures_at| *matures_at > at).map(|matures_at| recent.entry(matures_at).or_default());
+        // An assignment matures unless it is in one of these.
+        let bucket = match self.collection.restarts.get_mut(&number).filter(|restart| assignment.at <= restart.at) {
+            Some(restart) => Some(&mut restart.earlier),
+            None => matures_at.filter(|matures_at| *matures_at > at).map(|matures_at| recent.entry(matures_at).or_default()),
+        };
         for tally in bucket.into_iter().chain([all]).filter_map(|arms| arms.get_mut(assignment.arm.map_or(0, Arm::index))) {
             tally.assigned += sign;
             tally.shown += sign * i64::from(assignment.is_shown);
@@ -229,9 +259,10 @@ impl Campaigns {
         let at = self.by_number(number).and_then(|campaign| campaign.frozen_at()).unwrap_or(at);
         let counters = self.experiments.get(&number).cloned().unwrap_or_default();
         let counts = |(index, &Tally { assigned, shown, converted }): (usize, &Tally)| {
-            let recent = || counters.recent.range(at.plus(Millis(1))..).map(|(_, arms)| arms[index]);
-            let matured = assigned - recent().map(|tally| tally.assigned).sum::<i64>();
-            let matured_converted = converted - recent().map(|tally| tally.converted).sum::<i64>();
+            let earlier = self.collection.restarts.get(&number).map(|restart| restart.earlier[index]);
+            let uncompared = || counters.recent.range(at.plus(Millis(1))..).map(|(_, arms)| arms[index]).chain(earlier);
+            let matured = assigned - uncompared().map(|tally| tally.assigned).sum::<i64>();
+            let matured_converted = converted - uncompared().map(|tally| tally.converted).sum::<i64>();
             ArmCounts { assigned, shown, converted, matured, matured_converted }
         };
         counters.all.iter().enumerate().take(arm_count).map(counts).collect()

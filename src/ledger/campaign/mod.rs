@@ -26,11 +26,15 @@ use self::experiment::{Variant, Winner};
 use self::options::{CampaignOptions, EncodedSpec};
 use self::registry::Moment;
 use self::revisions::Edit;
-use super::model::engagement::SettleOn;
+use super::model::engagement::{BUILT_IN_KINDS, SettleOn};
+use super::personalize;
 use super::model::{Engagement, EngagementId, LedgerTime, Payload, VariantId, Version};
 use super::targeting::condition::Condition;
 use super::targeting::device::web_only;
 use super::targeting::trigger::Trigger;
+
+/// Maximum number of unlisted placeholders that get their fallback, which limits the work per offer.
+const UNLISTED_NAMES_MAX: usize = 16;
 
 /// Campaign settings supplied by the publisher.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,6 +73,28 @@ impl CampaignSpec {
         self.engagement.fingerprint == other.engagement.fingerprint
             && self.options.variants == other.options.variants
             && self.options.personalize == other.options.personalize
+    }
+
+    /// Returns the variants whose users see another payload than under `before`.
+    pub(crate) fn edited_variants(&self, before: &CampaignSpec) -> Vec<&VariantId> {
+        let shown = |spec: &CampaignSpec, index: usize| {
+            let variant = spec.options.variants.get(index).filter(|variant| !variant.is_control)?;
+            serde_json::from_slice::<serde_json::Value>(&variant.payload.as_ref().unwrap_or(&spec.engagement.payload).0).ok()
+        };
+        let edited = self.options.variants.iter().enumerate().filter(|(index, _)| shown(before, *index) != shown(self, *index));
+        edited.map(|(_, variant)| &variant.id).collect()
+    }
+
+    /// Returns the names of the placeholders in built-in views that have a fallback, and that `personalize` does not
+    /// list. Other text in double braces may be meant literally.
+    pub(crate) fn unlisted_names(&self) -> Vec<String> {
+        let texts = self.payloads().filter_map(|payload| std::str::from_utf8(&payload.0).ok()).filter(|json| json.contains("{{"));
+        let is_built_in = |json: &&str| {
+            serde_json::from_str::<serde_json::Value>(json).is_ok_and(|payload| BUILT_IN_KINDS.iter().any(|kind| payload["kind"] == *kind))
+        };
+        let unlisted = texts.filter(is_built_in).flat_map(|json| personalize::unlisted(json, &self.options.personalize));
+        let names: BTreeSet<String> = unlisted.filter(|placeholder| placeholder.has_fallback).map(|placeholder| placeholder.name).collect();
+        names.into_iter().take(UNLISTED_NAMES_MAX).collect()
     }
 
     /// Returns whether two specs are equivalent apart from `again`, comparing engagements by fingerprint.
@@ -360,7 +386,7 @@ pub enum CampaignReply {
     PreconditionFailed,
     /// Replay only: the campaign has reached a limit on its layouts, under rule version 8.
     TooManyLayouts,
-    /// The campaign cannot be archived, because the audience of an unfinished campaign names it.
+    /// The campaign cannot be archived or deleted, because the audience of an unfinished campaign names it.
     InUse,
     /// The winner is not a variant with a payload of a launched campaign.
     InvalidWinner,

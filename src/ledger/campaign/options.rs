@@ -87,7 +87,9 @@ impl CampaignOptions {
             is_for_visitors,
             goal_tuning,
         } = self;
-        if goal_tuning.is_some() {
+        if trigger.as_ref().is_some_and(|trigger| trigger.waits_for_visit) {
+            Version::WAITING_TRIGGERS
+        } else if goal_tuning.is_some() {
             Version::GOAL_TUNING
         } else if on_request.is_some() || *is_manual || *is_for_visitors {
             Version::REQUESTS

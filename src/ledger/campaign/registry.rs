@@ -76,6 +76,8 @@ pub(crate) struct Campaigns {
     removed: Vec<Removal>,
     /// Whether the current command ended, archived or deleted a campaign. False between commands.
     has_withdrawn: bool,
+    /// Whether the current command concerns the console's sample user. False between commands.
+    pub(crate) is_counting_sample: bool,
     /// Derived: the creation time of the oldest campaign that is not archived.
     exist_since: Option<LedgerTime>,
 }
@@ -118,6 +120,8 @@ pub(crate) struct StoredCampaign {
     pub(crate) show_on: Option<Condition>,
     /// Derived: [`Campaign::checklist_items`], which parses the payloads.
     pub checklist_items: Vec<Vec<Item>>,
+    /// Derived: [`super::CampaignSpec::unlisted_names`], which parses the payloads.
+    pub unlisted_names: Vec<String>,
     /// Derived: the payload for listings.
     brief_payload: Payload,
 }
@@ -194,7 +198,7 @@ impl Campaigns {
             return CampaignReply::TooLarge;
         }
         if let CampaignReply::Changed(campaign) = &reply
-            && campaign.archived_at().is_some()
+            && (campaign.archived_at().is_some() || campaign.is_deleted() && moment.version.seen_stays_seen())
             && self.active().any(|other| other.depends_on(id, at))
         {
             return CampaignReply::InUse;
@@ -259,6 +263,7 @@ impl Campaigns {
         }
         self.meta.last_campaign_number = self.meta.last_campaign_number.max(campaign.number);
         let collecting = (moment.version.expects_recorded_stops() && campaign.records_stops()).then_some(campaign.number);
+        self.restart_if_edited(&campaign, moment);
         let known = self.by_id.get_mut(campaign.id());
         let rank = |campaign: &Campaign| (campaign.number, campaign.edition);
         match known {
@@ -445,7 +450,7 @@ impl Campaigns {
     /// Returns when a banner, toast or modal leaves the screen because its campaign ends.
     pub(crate) fn message_ends_at(&self, content: &Content, version: Version) -> Option<LedgerTime> {
         let stored = content.campaign().filter(|_| version.messages_end_with_campaign()).and_then(|_| self.of(content))?;
-        stored.snapshot.campaign.spec().ends_at.filter(|_| stored.has_kind(&["banner", "toast", "modal"]))
+        stored.snapshot.campaign.spec().ends_at.filter(|_| stored.is_message())
     }
 
     /// Returns whether the delivery's campaign, if any, allows an offer in this state.
@@ -544,19 +549,27 @@ impl Campaigns {
     }
 
     /// Updates the totals of a delivery's campaign. The totals of a withdrawn campaign are final.
-    pub fn count(&mut self, content: &Content, change: impl FnOnce(&mut Totals)) {
+    pub fn count(&mut self, content: &Content, change: impl Fn(&mut Totals)) {
         if let Some(number) = content.campaign() {
             self.count_of(&content.id(), number, change);
         }
     }
 
     /// Like [`Campaigns::count`], but selects the campaign by ID and number.
-    pub fn count_of(&mut self, id: &EngagementId, number: u64, change: impl FnOnce(&mut Totals)) {
+    pub fn count_of(&mut self, id: &EngagementId, number: u64, change: impl Fn(&mut Totals)) {
         let stored = self.by_id.get_mut(id);
         if let Some(stored) = stored.filter(|stored| stored.snapshot.campaign.number == number && !stored.snapshot.campaign.is_withdrawn())
         {
             change(&mut stored.snapshot.totals);
+            if self.is_counting_sample {
+                change(stored.snapshot.totals.sample_mut());
+            }
         }
+    }
+
+    /// Takes the sample user out of all totals, after that user's erasure.
+    pub(crate) fn forget_sample_user(&mut self) {
+        self.by_id.values_mut().for_each(|stored| stored.snapshot.totals.remove_sample());
     }
 
     /// Returns read-only copies of the selected campaigns.
@@ -645,6 +658,7 @@ impl StoredCampaign {
         StoredCampaign {
             show_on: snapshot.campaign.show_on(),
             checklist_items: snapshot.campaign.checklist_items(),
+            unlisted_names: snapshot.campaign.spec().unlisted_names(),
             snapshot,
             content,
             variant_contents,
@@ -663,6 +677,11 @@ impl StoredCampaign {
     pub(crate) fn has_kind(&self, kinds: &[&str]) -> bool {
         let kind = self.brief_payload.0.strip_prefix(br#"{"kind":""#).and_then(|rest| rest.strip_suffix(br#""}"#));
         kinds.iter().any(|known| kind == Some(known.as_bytes()))
+    }
+
+    /// Returns whether the payload is a banner, toast or modal.
+    pub(crate) fn is_message(&self) -> bool {
+        self.has_kind(&["banner", "toast", "modal"])
     }
 
     fn view(&self) -> CampaignView {
@@ -693,6 +712,7 @@ impl StoredCampaign {
             self.asks_for_responses = campaign.asks_for_responses();
             self.show_on = campaign.show_on();
             self.checklist_items = campaign.checklist_items();
+            self.unlisted_names = campaign.spec().unlisted_names();
             self.brief_payload = brief_payload(&campaign.spec().engagement.payload);
             totals.steps.resize(usize::from(campaign.spec().engagement.steps), 0);
         }

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use serde_json::value::{RawValue, to_raw_value};
 
 use super::{deliveries, follow_up, recording, requests, unfinished};
+use crate::ledger::campaign::CampaignState;
 use crate::ledger::campaign::checklist::Item;
 use crate::ledger::campaign::experiment::Arm;
 use crate::ledger::campaign::registry::Campaigns;
@@ -62,7 +63,7 @@ pub(crate) fn with_missing_ticks(user: &User, context: &Context<'_>, delivery: &
     let is_completed = |id: &EngagementId| context.campaigns.get(id).is_some_and(|other| follow_up::has_completed(user, other));
     // Released views take such a tick as proof of a showing. Until the showing, they read `done` from the payload.
     let ticks_done = context.settings.version.ticks_done_items() && delivery.is_seen();
-    let values = ticks_done.then(|| deliveries::personal_values(user, context.campaigns, delivery)).flatten();
+    let values = ticks_done.then(|| deliveries::personal_values(user, context, delivery)).flatten();
     let is_done = |done: &str| values.as_ref().is_some_and(|values| personalize::yields_true(done, values));
     let is_earned = |item: &&Item| {
         item.is_ticked_in(&stored)
@@ -78,6 +79,29 @@ pub(crate) fn with_missing_ticks(user: &User, context: &Context<'_>, delivery: &
     let tick = to_raw_value(&true).ok()?;
     fields.extend(missing.into_iter().map(|item| (item.id.clone(), tick.clone())));
     serde_json::to_vec(&fields).ok().map(|json| Payload(json.into()))
+}
+
+/// Returns a checklist's payload without the items that nobody can tick any more, because their campaigns have ended.
+/// Returns `None` if it has none of those, or no others.
+pub(crate) fn without_ended_items(user: &User, context: &Context<'_>, delivery: &Delivery) -> Option<Payload> {
+    if !delivery.is_of_campaign() || !context.settings.version.omits_ended_items() {
+        return None;
+    }
+    let has_ended = |id: &EngagementId| context.campaigns.get(id).is_some_and(|other| other.state(context.at) == CampaignState::Ended);
+    let items = context.campaigns.items(&delivery.id(), delivery.arm);
+    let mut ended: Vec<&Item> = items.iter().filter(|item| item.request.as_ref().is_some_and(has_ended)).collect();
+    if ended.is_empty() {
+        return None;
+    }
+    let data = with_missing_ticks(user, context, delivery, delivery.data());
+    let ticks = fields_of(data.as_ref().or(delivery.data())).unwrap_or_default();
+    ended.retain(|item| !item.is_ticked_in(&ticks));
+    if ended.is_empty() || ended.len() == items.len() {
+        return None;
+    }
+    let mut payload: serde_json::Value = serde_json::from_slice(&delivery.content.payload().0).ok()?;
+    payload.get_mut("items")?.as_array_mut()?.retain(|item| ended.iter().all(|ended| item["id"] != ended.id));
+    Some(Payload(payload.to_string().into()))
 }
 
 /// Stores the missing ticks of each checklist that the user has seen, and sends them to its holders. An unseen one

@@ -158,7 +158,7 @@ fn remove_premature_record(user: &mut User, context: &mut Context<'_>, due: &Due
             && context.campaigns.expired_prematurely(&id, record)
     };
     let early = user.settled.of(&id).find(is_early)?;
-    user.remove_record(context, &early);
+    user.retire_records(context, |record| *record == early, |user| user.remove_record(context, &early));
     if early.data.is_some_and(|data| data.is_target_missing) {
         context.campaigns.count(&due.content, |totals| totals.add_missing(early.step, -1));
     }
@@ -269,12 +269,18 @@ pub(crate) fn leave_lists(user: &mut User, context: &mut Context<'_>) {
 }
 
 /// Returns the user's values if the delivery's campaign is personalised. A token tag overrides an attribute.
-pub(crate) fn personal_values(user: &User, campaigns: &Campaigns, delivery: &Delivery) -> Option<PersonalValues> {
-    let campaign = (delivery.is_of_campaign() || delivery.is_test).then(|| campaigns.get(&delivery.id()))??;
-    let names = Some(&campaign.spec().options.personalize).filter(|names| !names.is_empty())?;
+pub(crate) fn personal_values(user: &User, context: &Context<'_>, delivery: &Delivery) -> Option<PersonalValues> {
+    let stored = (delivery.is_of_campaign() || delivery.is_test).then(|| context.campaigns.by_id.get(&delivery.id()))??;
+    let names = &stored.snapshot.campaign.spec().options.personalize;
+    let unlisted = if context.settings.version.fills_unlisted_placeholders() { stored.unlisted_names.as_slice() } else { &[] };
+    if names.is_empty() && unlisted.is_empty() {
+        return None;
+    }
     let tags = user.profile.as_ref().and_then(|profile| profile.tags.as_ref()).map(Attributes::from_tags);
     let value = |name: &str| tags.as_ref().and_then(|tags| tags.get(name)).or_else(|| user.targeting()?.attributes.get(name)).cloned();
-    Some(PersonalValues(names.iter().map(|name| (name.clone(), value(name))).collect()))
+    // Only the listed attributes may reach a device, so the others have no value.
+    let values = names.iter().map(|name| (name.clone(), value(name))).chain(unlisted.iter().map(|name| (name.clone(), None)));
+    Some(PersonalValues(values.collect()))
 }
 
 /// Returns `closes_at` and `expires_at` for a campaign delivery.

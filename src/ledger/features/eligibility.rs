@@ -2,9 +2,10 @@
 //!
 //! Otherwise the offer is withdrawn. The delivery stays open, because a device may have shown it before the withdraw
 //! arrived, and because the user may become eligible again. The same applies to a user who has not begun to answer when
-//! the campaign's quota is filled.
+//! the campaign's quota is filled, and to a campaign whose start has moved into the future.
 
 use super::selection::Subject;
+use crate::ledger::model::engagement::CHECKLIST_KIND;
 use crate::ledger::campaign::Campaign;
 use crate::ledger::campaign::registry::{Campaigns, has_started};
 use crate::ledger::model::{Content, LedgerTime, Version, WithdrawReason};
@@ -79,6 +80,20 @@ pub(crate) fn withdraw_ineligible(user: &mut User, context: &mut Context<'_>) {
     }
 }
 
+/// Returns whether the start of the delivery's campaign has moved into the future.
+pub(crate) fn is_postponed(context: &Context<'_>, delivery: &Delivery) -> bool {
+    delivery.is_of_campaign()
+        && context.settings.version.follows_schedule_edits()
+        && context.campaigns.starts_at(&delivery.content).is_some_and(|starts_at| starts_at > context.at)
+        && !mutant!(PostponedCampaignShown)
+}
+
+/// Returns whether the user is in the middle of the delivery. Messages and checklists have no steps to finish.
+fn may_be_finished_early(context: &Context<'_>, delivery: &Delivery) -> bool {
+    let has_steps = context.campaigns.of(&delivery.content).is_some_and(|stored| !stored.is_message() && !stored.has_kind(&[CHECKLIST_KIND]));
+    has_steps && delivery.may_be_on_screen() && delivery.is_begun(context.settings.version)
+}
+
 fn next_eligibility_change(buffer: &ReplayBuffer, subject: &Subject<'_>, context: &Context<'_>) -> Option<LedgerTime> {
     let unseen = buffer.iter().filter(|delivery| delivery.depends_on_eligibility());
     unseen.filter_map(|delivery| subject.next_audience_change(&context.campaigns.of(&delivery.content)?.snapshot.campaign)).min()
@@ -87,6 +102,9 @@ fn next_eligibility_change(buffer: &ReplayBuffer, subject: &Subject<'_>, context
 fn is_targeted(subject: &Subject<'_>, context: &Context<'_>, delivery: &Delivery) -> bool {
     let is_manual = || context.campaigns.of(&delivery.content).is_some_and(|stored| stored.snapshot.campaign.spec().options.is_manual);
     if context.campaigns.is_surplus(delivery, context.settings.version) || delivery.was_snoozed && !delivery.is_exempt() && is_manual() {
+        return false;
+    }
+    if is_postponed(context, delivery) && !may_be_finished_early(context, delivery) {
         return false;
     }
     let ignores_edits = !delivery.depends_on_eligibility();

@@ -17,7 +17,7 @@ use crate::ledger::campaign::{Audience, Campaign, CampaignState};
 use crate::ledger::model::{EngagementId, LedgerTime, Payload, State, Version, impl_extensible};
 use crate::ledger::responses::filter::ANSWER_PREFIX;
 use crate::ledger::responses::question_map::{Origin, QuestionMap};
-use crate::ledger::responses::questions::{Question, valid_answers};
+use crate::ledger::responses::questions::{Question, earlier_answers, valid_answers};
 use crate::ledger::targeting::attributes::Value;
 use crate::ledger::targeting::condition::{Condition, Inputs};
 use crate::ledger::user::state::settled::Standing;
@@ -43,14 +43,18 @@ pub(crate) struct CampaignResult {
     /// The response that the answers came from. `None` without one, and before rule version 11.
     #[serde(default)]
     pub source: Option<AnswerSource>,
+    /// The furthest state in which a delivery that the user had seen ended unfinished. From rule version 14.
+    #[serde(default)]
+    reached: Option<State>,
 }
 impl_extensible!(
     CampaignResult,
     released: 3,
     first: u32,
-    as_released: |result| result.seen.is_none() && !result.is_deleted && result.source.is_none(),
-    until 4: |result| !result.is_deleted && result.source.is_none(),
-    until 5: |result| result.source.is_none()
+    as_released: |result| result.seen.is_none() && !result.is_deleted && result.source.is_none() && result.reached.is_none(),
+    until 4: |result| !result.is_deleted && result.source.is_none() && result.reached.is_none(),
+    until 5: |result| result.source.is_none() && result.reached.is_none(),
+    until 6: |result| result.reached.is_none()
 );
 
 impl CampaignResult {
@@ -65,6 +69,7 @@ impl CampaignResult {
             seen: None,
             is_deleted: false,
             source: None,
+            reached: None,
         })
     }
 
@@ -81,9 +86,17 @@ impl CampaignResult {
     }
 }
 
+/// Returns `shown` or `in_progress` for a delivery that the user saw, and neither completed nor dismissed.
+fn reached_state(record: &Settled, campaign: &Campaign, version: Version) -> Option<State> {
+    let was_seen = record.campaign_delivery.is_some_and(|past| past.campaign_number == campaign.number && past.was_seen);
+    let is_unfinished = !record.state.is_done() && record.standing() != Standing::Reset;
+    let applies = was_seen && is_unfinished && version.seen_stays_seen() && !mutant!(EndLiftsExclusion);
+    applies.then_some(if record.step > 0 { State::InProgress } else { State::Shown })
+}
+
 /// Returns remembered answers with the keys that summaries and filters use.
 fn with_current_keys(map: &QuestionMap, origin: &Origin, answers: Vec<(String, Value)>) -> Vec<(String, Value)> {
-    if map.has_current_keys(origin) {
+    if map.has_current_keys(origin) && answers.iter().all(|(key, _)| !key.contains('@')) {
         return answers;
     }
     let data = serde_json::Value::Object(answers.into_iter().map(|(id, value)| (id, value.to_json())).collect()).to_string();
@@ -95,8 +108,10 @@ fn with_current_keys(map: &QuestionMap, origin: &Origin, answers: Vec<(String, V
 impl Participation {
     /// Keeps the later result, except that a round which the user ignored does not replace one with input.
     pub(super) fn add_result(&mut self, result: Option<CampaignResult>) {
+        let reached = self.result.iter().chain(&result).filter_map(|result| result.reached).max();
         let both = self.result.take().into_iter().chain(result);
-        self.result = both.max_by_key(|result| (result.has_user_input(), result.at, result.had_answers()));
+        let latest = both.max_by_key(|result| (result.has_user_input(), result.at, result.had_answers()));
+        self.result = latest.map(|result| CampaignResult { reached, ..result });
     }
 
     pub(crate) fn has_deleted_answers(&self) -> bool {
@@ -152,7 +167,11 @@ pub(crate) fn remember_answers(user: &mut User, context: &Context<'_>, record: &
     let is_remembered = |question: &&Question| question.can_be_remembered() && campaign.spec().options.remember.contains(&question.id);
     let questions: Vec<Question> =
         map.questions_seen(&campaign.origin(revision, record.arm)).iter().filter(is_remembered).cloned().collect();
-    store_result(user, context, record, valid_answers(&questions, data), Some(revision));
+    let mut answers = valid_answers(&questions, data);
+    if context.settings.version.protects_survey_answers() && map.is_edited() {
+        answers.extend(earlier_answers(&campaign.spec().options.remember, data));
+    }
+    store_result(user, context, record, answers, Some(revision));
 }
 
 /// Stores the results that follow-ups and checklists need from the records that expire now.
@@ -171,7 +190,8 @@ fn store_result(user: &mut User, context: &Context<'_>, record: &Settled, answer
     let seen = revision.filter(|_| !answers.is_empty()).map(|revision| (revision, record.arm));
     let version = context.settings.version;
     let source = AnswerSource::of(record).filter(|_| revision.is_some() && version.deletes_exactly());
-    let mut result = CampaignResult::of(record, campaign).map(|result| CampaignResult { answers, seen, source, ..result });
+    let reached = reached_state(record, campaign, version);
+    let mut result = CampaignResult::of(record, campaign).map(|result| CampaignResult { answers, seen, source, reached, ..result });
     // The answers of an earlier delivery stay while its response is the one that counts, and so does their deletion.
     let is_deleted_attempt = |other: Settled| other.is_deleted() && other.state != State::Completed && other.is_of_round(context, campaign);
     let keeps_deletion = || {
@@ -184,7 +204,7 @@ fn store_result(user: &mut User, context: &Context<'_>, record: &Settled, answer
         && (unfinished::current(user, context, campaign).has_responses() || keeps_deletion());
     user.participations.update(campaign.number, |own| {
         if let Some((result, earlier)) = result.as_mut().zip(own.result.clone()).filter(|_| keeps_answers) {
-            *result = CampaignResult { state: result.state, at: result.at, ..earlier };
+            *result = CampaignResult { state: result.state, at: result.at, reached, ..earlier };
         }
         own.add_result(result);
     });
@@ -267,7 +287,7 @@ fn with_latest_result(user: &User, campaign: &Campaign, subject: &Subject<'_>) -
         let outranks = |real: &CampaignResult| real.state == State::Completed || is_over && real.has_user_input() && real.at > import.at;
         // Its answers are unknown, like deleted ones.
         let imported =
-            CampaignResult { state: State::Completed, at: import.at, answers: Vec::new(), seen: None, is_deleted: true, source: None };
+            CampaignResult { state: State::Completed, at: import.at, answers: Vec::new(), seen: None, is_deleted: true, source: None, reached: None };
         own.result = own.result.filter(outranks).or(Some(imported));
     }
     own
@@ -277,11 +297,18 @@ fn with_latest_result(user: &User, campaign: &Campaign, subject: &Subject<'_>) -
 pub(super) fn history_of(user: &User, campaign: &Campaign, subject: &Subject<'_>) -> Inputs {
     let own = with_latest_result(user, campaign, subject);
     let open = user.buffer.of(campaign.id()).map(|delivery| delivery.state).find(|state| *state > State::Queued);
+    let recorded = user.settled.of(campaign.id()).filter_map(|record| reached_state(&record, campaign, subject.version));
+    let reached = recorded.chain(own.result.as_ref().and_then(|result| result.reached)).max();
     let result = own.result.filter(|result| result.has_user_input() || open.is_none());
+    let state = match (result.as_ref().map(|result| result.state).or(open), reached) {
+        // A rule that excludes the users who saw the campaign must still do so after their delivery has ended.
+        (Some(state), Some(reached)) if !state.is_done() && state != reached => json!([state, reached]),
+        (state, _) => json!(state),
+    };
     let winner = experiments::arm_after_winner(&user.participations, campaign).filter(|_| result.is_some() || open.is_some());
     let arm = winner.or(own.assignment.and_then(|assignment| assignment.delivered_arm()));
     let fields = [
-        ("state", json!(result.as_ref().map(|result| result.state).or(open))),
+        ("state", state),
         ("at", json!(result.as_ref().and_then(|result| timestamp(result.at)))),
         ("variant", json!(campaign.variant(arm).map(|variant| &variant.id))),
     ];

@@ -27,6 +27,7 @@ pub(super) mod lapse;
 pub(super) mod imports;
 pub(super) mod visitors;
 pub(super) mod checklists;
+pub(super) mod survey_answers;
 pub(super) mod missing_targets;
 pub(super) mod experiments;
 pub(crate) mod follow_up;

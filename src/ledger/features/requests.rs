@@ -239,6 +239,6 @@ fn move_to_requester(user: &mut User, context: &mut Context<'_>, index: usize, d
 /// Returns whether `device` may refer to `key`. A survey link may refer only to the deliveries of its campaign.
 pub(crate) fn may_access(user: &User, context: &Context<'_>, device: &DeviceId, key: &Key) -> bool {
     let open = || user.buffer.get(user.buffer.find(key, device)?).content.campaign();
-    let settled = || Some(user.settled.find(key, device)?.campaign_delivery?.campaign_number);
+    let settled = || Some(user.find_record(key, device)?.campaign_delivery?.campaign_number);
     context.link_campaign(device).is_none_or(|number| open().or_else(settled) == Some(number))
 }

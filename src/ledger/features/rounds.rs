@@ -1,6 +1,7 @@
 //! Decides for how long a settled delivery keeps its campaign from the user, and when campaigns are evaluated again.
 
 use super::cap;
+use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::model::{EngagementId, LedgerTime, State, Version};
 use crate::ledger::user::state::settled::{CampaignDelivery, Standing, Times};
@@ -95,10 +96,21 @@ impl Campaigns {
 }
 
 impl Settled {
+    /// Returns whether a message that the user has seen and not answered expired with an end that has since moved, or
+    /// before the campaign's current start. The user then gets it again, in a round of their own.
+    fn is_interrupted_message(&self, campaigns: &Campaigns, version: Version) -> bool {
+        if self.state != State::Expired || self.has_answers() || !version.follows_schedule_edits() {
+            return false;
+        }
+        let Some(stored) = campaigns.by_id.get(&self.id).filter(|stored| stored.is_message()) else { return false };
+        let is_early = stored.snapshot.campaign.spec().starts_at.is_some_and(|starts_at| self.times.settled_at < starts_at);
+        self.campaign_delivery.is_some() && (is_early || self.reason == Some(Reason::CampaignEnded))
+    }
+
     /// Returns whether the record keeps the campaign with its ID from being delivered again.
     pub(super) fn blocks_campaign(&self, campaigns: &Campaigns, at: LedgerTime, version: Version) -> bool {
         // A delivery that expired unseen before a postponed start does not count.
-        let is_void = || campaigns.expired_prematurely(&self.id, self);
+        let is_void = || campaigns.expired_prematurely(&self.id, self) || self.is_interrupted_message(campaigns, version);
         // A campaign delivery has its own window, so no carry applies.
         let until = |past: CampaignDelivery| if past.was_seen { campaigns.counts_until(self, version) } else { self.times.closes_at };
         let is_over = || self.campaign_delivery.is_some_and(|past| until(past) <= at);

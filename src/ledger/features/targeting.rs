@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::cap::Showings;
 use super::event_values::EventValues;
 use super::picker::PickerView;
+use super::requests::DAY;
 use super::test_delivery::TEST_LIFETIME;
 use super::triggers::{CountedEvents, Progress};
 use super::visitors::VISITOR_RETENTION;
@@ -44,6 +45,9 @@ pub(crate) struct Targeting {
     pub visited_at: Option<LedgerTime>,
     #[serde(default)]
     pub event_values: Vec<EventValues>,
+    /// About when a user with attributes last connected or caused an event, if that was after `updated_at`. Otherwise 0.
+    #[serde(default)]
+    active_at: LedgerTime,
 }
 impl_extensible!(
     Targeting,
@@ -51,18 +55,25 @@ impl_extensible!(
     first: u64,
     as_released: |_| false,
     until 5: |targeting| targeting.version() == Version::TARGETING,
-    until 8: |targeting| targeting.showings.is_none() && targeting.visited_at.is_none() && targeting.event_values.is_empty(),
-    until 10: |targeting| targeting.event_values.is_empty()
+    until 8: |targeting| targeting.showings.is_none() && targeting.visited_at.is_none() && targeting.fits_10_fields(),
+    until 10: Targeting::fits_10_fields,
+    until 11: |targeting| targeting.active_at == LedgerTime(0)
 );
 
 impl Targeting {
+    fn fits_10_fields(&self) -> bool {
+        self.event_values.is_empty() && self.active_at == LedgerTime(0)
+    }
+
     pub(crate) fn retention(&self) -> Millis {
         if self.is_anonymous { ANONYMOUS_RETENTION } else { RETENTION }
     }
 
     /// Returns the lowest rule version that can decode this state.
     pub fn version(&self) -> Version {
-        if !self.event_values.is_empty() || self.progress.iter().any(|progress| progress.values.is_some()) {
+        if self.active_at > LedgerTime(0) {
+            Version::ACTIVITY
+        } else if !self.event_values.is_empty() || self.progress.iter().any(|progress| progress.values.is_some()) {
             Version::EVENT_VALUES
         } else if self.visited_at.is_some() {
             Version::REQUESTS
@@ -81,7 +92,7 @@ impl Targeting {
     fn attributes_due(&self) -> Option<LedgerTime> {
         match self.attributes.is_empty() {
             true => self.write_times.has_removals().then(|| self.updated_at.plus(REMOVALS_RETENTION)),
-            false => Some(self.updated_at.plus(self.retention())),
+            false => Some(self.updated_at.max(self.active_at).plus(self.retention())),
         }
     }
 
@@ -134,6 +145,7 @@ impl Targeting {
             self.attributes = self.attributes.with_defaults(&other.attributes);
         }
         self.updated_at = updated_at;
+        self.active_at = self.active_at.max(other.active_at);
         self.counted.absorb(other.counted);
         self.event_values.extend(other.event_values);
         if let Some(showings) = other.showings {
@@ -160,6 +172,15 @@ pub(super) fn targeting_for_update(user: &mut User, identity: Identity) -> &mut 
 pub(crate) fn mark_identified(user: &mut User) {
     if let Some(targeting) = user.targeting_mut() {
         targeting.is_anonymous = false;
+    }
+}
+
+/// Postpones the expiry of the attributes of a user who is active. It does so once a day at most, so that a page view
+/// does not move the user's timer.
+pub(crate) fn mark_active(user: &mut User, context: &Context<'_>) {
+    let Some(targeting) = user.targeting_mut().filter(|targeting| !targeting.attributes.is_empty()) else { return };
+    if context.settings.version.activity_keeps_attributes() && context.at >= targeting.updated_at.max(targeting.active_at).plus(DAY) {
+        targeting.active_at = context.at;
     }
 }
 
@@ -225,5 +246,5 @@ const REMOVALS_RETENTION: Millis = Millis(30 * 24 * 3_600_000);
 /// The retention for an anonymous visitor. Most of them never return.
 const ANONYMOUS_RETENTION: Millis = Millis(30 * 24 * 3_600_000);
 
-/// How long attributes are kept after their last update, and a trigger's count after its last event.
+/// How long attributes are kept after their last update or the user's last activity, and a trigger's count after its last event.
 const RETENTION: Millis = Millis(400 * 24 * 3_600_000);

@@ -21,7 +21,7 @@ use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::targeting::Identity;
 use crate::ledger::targeting::attributes::Attributes;
 use crate::ledger::targeting::recorded::RecordedValues;
-use crate::ledger::targeting::trigger::{Track, Trigger};
+use crate::ledger::targeting::trigger::{Track, Trigger, VISIT_WAIT};
 use crate::ledger::user::{Context, Delivery, Ending, User};
 
 /// How long, and for how many of a user's newest matching events, a repeated ID is recognized.
@@ -87,13 +87,13 @@ impl Progress {
         }
     }
 
-    /// Counts an event that arrives at `at`. The user must not have an open delivery for which the trigger has fired.
-    fn count_event(&mut self, trigger: &Trigger, values: Option<&Attributes>, occurred_at: LedgerTime, at: LedgerTime) {
+    /// Counts an event that arrives at `at`. The user must not have an open delivery for which the trigger has fired. If it fires now, the campaign must be shown within `wait` after the delay.
+    fn count_event(&mut self, trigger: &Trigger, wait: Millis, values: Option<&Attributes>, occurred_at: LedgerTime, at: LedgerTime) {
         (self.count, self.last_event_at) = (self.count.saturating_add(1), at);
         let is_recent = at.since(occurred_at) <= trigger.expires;
         if is_recent && self.count >= trigger.count && matches!(self.stage, Stage::Counting | Stage::Delivered { .. }) {
             let ready_at = occurred_at.plus(trigger.delay);
-            self.stage = Stage::Delayed { ready_at, until: ready_at.plus(trigger.expires) };
+            self.stage = Stage::Delayed { ready_at, until: ready_at.plus(wait) };
             self.values = values.filter(|values| !values.is_empty()).cloned();
         }
     }
@@ -155,6 +155,7 @@ pub(crate) fn track(user: &mut User, context: &mut Context<'_>, track: &Track, v
     if track.issued_at > 0 && user.is_signed_out(track.issued_at) {
         return TrackReply::SignedOut;
     }
+    targeting::mark_active(user, context);
     if track.is_visitor {
         visitors::set_visited_at(user, Some(context.at));
     }
@@ -181,6 +182,7 @@ pub(crate) fn track(user: &mut User, context: &mut Context<'_>, track: &Track, v
         deliveries::may_receive(user, context.campaigns, context.at, version, campaign.id())
             || eligibility::waits_for_trigger(user, context, campaign)
     });
+    let is_for_absent_user = track.issued_at == 0 && !user.devices.iter().any(|device| device.is_attached() && device.is_visible());
     let targeting = targeting::targeting_for_update(user, if track.is_anonymous { Identity::Anonymous } else { Identity::Known });
     targeting.counted.insert(track.key, context.at);
     targeting.progress.retain(|progress| context.campaigns.is_current(&progress.campaign, progress.campaign_number));
@@ -202,7 +204,8 @@ pub(crate) fn track(user: &mut User, context: &mut Context<'_>, track: &Track, v
             progress.resume_counting();
         }
         let values = campaign.recorded_properties().and_then(|recorded| values.get(&recorded));
-        progress.count_event(trigger, values, track.occurred_at.map_or(context.at, |at| at.min(context.at)), context.at);
+        let wait = if trigger.waits_for_visit && is_for_absent_user { VISIT_WAIT } else { trigger.expires };
+        progress.count_event(trigger, wait, values, track.occurred_at.map_or(context.at, |at| at.min(context.at)), context.at);
         targeting.progress.push(progress);
     }
     pass_time(user, context);

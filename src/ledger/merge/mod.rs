@@ -19,6 +19,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::ledger::model::Version;
+use crate::ledger::user::state::late_records::UnfinishedSurvey;
 use super::features::participation::Participation;
 use super::features::targeting::Targeting;
 use super::features::unfinished::{self, Unfinished};
@@ -88,6 +90,12 @@ impl Part {
         self.items.is_empty()
     }
 
+    /// Returns the lowest rule version that stores all items, among those under which a shard serves.
+    pub(crate) fn version(&self) -> Version {
+        let is_late = |item: &MergeItem| matches!(item, MergeItem::LateRecord(_) | MergeItem::UnfinishedSurvey(_));
+        if self.items.iter().any(is_late) { Version::LATE_RECORDS } else { Version::OLDEST_SERVED }
+    }
+
     /// Returns whether the part has a delivery that the user has begun to answer.
     pub(crate) fn has_answers(&self) -> bool {
         self.answered().next().is_some()
@@ -132,6 +140,8 @@ pub(crate) enum MergeItem {
         campaign_number: u64,
         unfinished: Unfinished,
     },
+    LateRecord(Settled),
+    UnfinishedSurvey(Box<UnfinishedSurvey>),
 }
 
 impl MergeItem {
@@ -144,7 +154,8 @@ impl MergeItem {
             MergeItem::Targeting(targeting) => targeting.bytes() as usize,
             MergeItem::Unfinished { unfinished, .. } => unfinished.ticks.iter().map(String::len).sum(),
             MergeItem::Participation { participation, .. } => participation.moves.len() * ITEM_BYTES,
-            MergeItem::Settled(_) | MergeItem::Listing(_) | MergeItem::Shown(_) | MergeItem::Key(_) | MergeItem::Merge(_) => 0,
+            MergeItem::UnfinishedSurvey(survey) => survey.bytes(),
+            MergeItem::Settled(_) | MergeItem::LateRecord(_) | MergeItem::Listing(_) | MergeItem::Shown(_) | MergeItem::Key(_) | MergeItem::Merge(_) => 0,
         };
         ITEM_BYTES + texts
     }
@@ -152,7 +163,7 @@ impl MergeItem {
     /// Returns the key under which a device acks the item, if it is a delivery or its record.
     fn key(&self) -> Option<Key> {
         match self {
-            MergeItem::Settled(record) => Some(Key { id: record.id.clone(), window: record.window }),
+            MergeItem::Settled(record) | MergeItem::LateRecord(record) => Some(record.key()),
             MergeItem::Delivery(delivery) => Some(Key { id: delivery.id(), window: delivery.window }),
             MergeItem::Spread(spread) => Some(Key { id: spread.id(), window: spread.window }),
             _ => None,
@@ -296,7 +307,7 @@ fn prepare_transfer(user: &mut User, context: &mut Context<'_>, into: &UserId) {
     deliveries.sort_by_key(|delivery| delivery.sequence);
     let unfinished = campaigns::move_unfinished(user, context);
     let participations = campaigns::moved_participations(user, context);
-    let User { settled, spreads, profile, .. } = std::mem::take(user);
+    let User { settled, late_records, spreads, profile, .. } = std::mem::take(user);
     let Profile { listed, groups, signed_out, merges, key_aliases, targeting, .. } = profile.map(|profile| *profile).unwrap_or_default();
     // Only this shard can tell whether a record still blocks its campaign, because window IDs are per shard.
     let is_blocking_campaign = |record: &Settled| context.campaigns.is_blocked_by(&record.id, record);
@@ -307,6 +318,8 @@ fn prepare_transfer(user: &mut User, context: &mut Context<'_>, into: &UserId) {
     let moving = moving.chain(deliveries.into_iter().map(MergeItem::Delivery)).chain(participations);
     let moving = moving.chain(spreads.into_iter().map(MergeItem::Spread)).chain(listed.into_iter().map(MergeItem::Listing));
     let moving = moving.chain(groups.into_iter().map(MergeItem::Shown)).chain(key_aliases.into_iter().map(MergeItem::Key));
+    let surveys = late_records.surveys().map(|survey| MergeItem::UnfinishedSurvey(Box::new(survey.clone())));
+    let moving = moving.chain(late_records.records().map(MergeItem::LateRecord)).chain(surveys);
     let moving: Vec<MergeItem> =
         moving.chain(merges.into_iter().map(MergeItem::Merge)).chain(targeting.map(MergeItem::Targeting)).collect();
     let is_limited = context.user.is_of_visitor() && context.settings.version.limits_merged_visitors();
@@ -327,7 +340,7 @@ fn restore_untransferred(user: &mut User, taken: usize) {
             MergeItem::Participation { participation, .. } => {
                 user.participations.update(participation.campaign_number, |own| *own = participation)
             }
-            MergeItem::Settled(_) | MergeItem::Shown(_) | MergeItem::Key(_) | MergeItem::Targeting(_) | MergeItem::Unfinished { .. } => {}
+            MergeItem::Settled(_) | MergeItem::Shown(_) | MergeItem::Key(_) | MergeItem::Targeting(_) | MergeItem::Unfinished { .. } | MergeItem::LateRecord(_) | MergeItem::UnfinishedSurvey(_) => {}
         }
     }
 }
@@ -383,6 +396,16 @@ fn receive_item(user: &mut User, context: &mut Context<'_>, from: &UserId, item:
         }
         MergeItem::Participation { participation, window } => campaigns::receive_participation(user, context, participation, window),
         MergeItem::Unfinished { campaign_number, unfinished } => campaigns::receive_unfinished(user, context, campaign_number, unfinished),
+        MergeItem::LateRecord(record) => {
+            context.reserve_window_id(record.window);
+            user.late_records.put(&record);
+        }
+        MergeItem::UnfinishedSurvey(survey) => {
+            // The merge may have discarded its record in favour of another copy.
+            if user.settled.of(&survey.key.id).chain(user.late_records.records()).any(|record| record.key() == survey.key) {
+                user.late_records.put_survey(*survey);
+            }
+        }
         MergeItem::Spread(spread) => spread::receive_spread(user, context, spread),
         MergeItem::Listing(listing) => deliveries::receive_listing(user, context, listing),
         MergeItem::Shown(shown) => user.profile.get_or_insert_default().add_shown(shown),

@@ -3,7 +3,8 @@
 use super::command::{Attach, By, Command, ImportChange};
 use super::ids::UserId;
 use super::version::Version;
-use crate::ledger::campaign::Change;
+use crate::ledger::campaign::{CampaignSpec, Change};
+use crate::ledger::merge::MergeStep;
 use crate::ledger::features::writes::Identify;
 use crate::ledger::targeting::Identity;
 use crate::ledger::targeting::trigger::Track;
@@ -31,6 +32,12 @@ struct Class<'a> {
 
 fn for_shard() -> Class<'static> {
     Class { user: None, follows_merge: false, token: None, version: Version::OLDEST_SERVED, needs_newest_rules: false }
+}
+
+/// A command that stores a campaign's settings.
+fn for_campaign(spec: &CampaignSpec) -> Class<'static> {
+    let has_waiting_trigger = spec.options.trigger.as_ref().is_some_and(|trigger| trigger.waits_for_visit);
+    Class { version: if has_waiting_trigger { Version::WAITING_TRIGGERS } else { Version::OLDEST_SERVED }, ..for_shard() }
 }
 
 /// A command for exactly this ID, even after a merge.
@@ -84,6 +91,9 @@ impl Command {
             | Command::StartPicker { user }
             | Command::WithdrawPicker { user } => for_user(user),
 
+            Command::Merge { user, step: MergeStep::Take(part) | MergeStep::TakeWithResponses(part, _), .. } => {
+                Class { version: part.version(), ..for_exact_id(user) }
+            }
             Command::Detach { user, .. }
             | Command::Visible { user, .. }
             | Command::Used { user, .. }
@@ -97,7 +107,9 @@ impl Command {
             Command::Takeover { settings, .. } | Command::Upgrade { settings } => {
                 Class { version: settings.version.max(Version::OLDEST_SERVED), ..for_shard() }
             }
-            Command::ChangeCampaign { change, .. } => Class { needs_newest_rules: matches!(change, Change::Edit(_)), ..for_shard() },
+            Command::ChangeCampaign { change: Change::Edit(edit), .. } => Class { needs_newest_rules: true, ..for_campaign(&edit.spec) },
+            Command::ChangeCampaign { change: Change::Put(spec) | Change::Replace(spec), .. } => for_campaign(spec),
+            Command::CopyCampaign(campaign) => for_campaign(campaign.spec()),
             // Retention must not end the rollback window without an operator.
             Command::DeleteResponses { expiry, .. } => Class { needs_newest_rules: expiry.is_none(), ..for_shard() },
             Command::Advance
@@ -105,7 +117,7 @@ impl Command {
             | Command::Reader { .. }
             | Command::Note { .. }
             | Command::Audit(_)
-            | Command::CopyCampaign(_)
+            | Command::ChangeCampaign { .. }
             | Command::DropCampaign { .. }
             | Command::SaveTeamSettings { .. }
             | Command::CopyTeamSettings(_)

@@ -13,6 +13,9 @@ use crate::ledger::targeting::condition::Condition;
 /// The `kind` of a checklist's payload. The prefix avoids the payloads that apps call `checklist`.
 pub(crate) const CHECKLIST_KIND: &str = "engage.checklist";
 
+/// The kinds of payload that the built-in views render.
+pub(crate) const BUILT_IN_KINDS: [&str; 6] = ["banner", "toast", "modal", "survey", "tour", CHECKLIST_KIND];
+
 /// Maximum number of steps in an engagement.
 pub(crate) const STEPS_MAX: u8 = 100;
 /// Maximum size of a payload, in bytes of JSON text.

@@ -127,6 +127,8 @@ text_id!(
 );
 
 const VISITOR_PREFIX: &str = "visitor-";
+/// The user as whom the console's sample page connects.
+pub(crate) const SAMPLE_USER: &str = "engage-sample-user";
 
 impl UserId {
     /// Returns the ID of the visitor with this number, which nobody must be able to guess.
@@ -141,6 +143,12 @@ impl UserId {
     pub fn is_of_visitor(&self) -> bool {
         let is_number = |digits: &str| digits.len() == 32 && digits.bytes().all(|digit| matches!(digit, b'0'..=b'9' | b'a'..=b'f'));
         self.as_str().strip_prefix(VISITOR_PREFIX).is_some_and(is_number)
+    }
+
+    /// Returns whether this is the user of the console's sample page.
+    #[must_use]
+    pub fn is_sample(&self) -> bool {
+        self.as_bytes() == SAMPLE_USER.as_bytes()
     }
 }
 

@@ -24,6 +24,80 @@ impl Version {
     pub const NEWEST: Version = Version(14);
 }
 
+// Rule version 14 and later.
+impl Version {
+    const FOURTEENTH: Version = Version(14);
+
+    /// The first version that stores late records, and decodes them in a merge.
+    pub(crate) const LATE_RECORDS: Version = Version::FOURTEENTH;
+
+    /// The first version that decodes a trigger that waits for an absent user.
+    pub(crate) const WAITING_TRIGGERS: Version = Version::FOURTEENTH;
+
+    /// The first version that decodes the time of a user's last activity.
+    pub(crate) const ACTIVITY: Version = Version::FOURTEENTH;
+
+    /// A late answer is stored for 30 days, also after the delivery's record has expired.
+    pub(crate) fn keeps_late_records(self) -> bool {
+        self >= Version::LATE_RECORDS
+    }
+
+    /// Without a `window`, a delivery's lifetime starts at its `not_before`.
+    pub(crate) fn lifetime_starts_at_not_before(self) -> bool {
+        self >= Version::FOURTEENTH
+    }
+
+    /// Neither an edit nor a device that was offline changes the stored answers of a built-in survey.
+    pub(crate) fn protects_survey_answers(self) -> bool {
+        self >= Version::FOURTEENTH
+    }
+
+    /// A later start hides a campaign that was shown, and a later end repeats the messages that expired with the old one.
+    pub(crate) fn follows_schedule_edits(self) -> bool {
+        self >= Version::FOURTEENTH
+    }
+
+    /// A follow-up still sees that a delivery was shown after it has ended, and keeps its campaign from being deleted.
+    pub(crate) fn seen_stays_seen(self) -> bool {
+        self >= Version::FOURTEENTH
+    }
+
+    /// The answers of a removed campaign leave the outcome log.
+    pub(crate) fn clears_removed_campaigns(self) -> bool {
+        self >= Version::FOURTEENTH
+    }
+
+    /// A campaign's totals record the share of the console's sample user.
+    pub(crate) fn separates_sample_user(self) -> bool {
+        self >= Version::FOURTEENTH
+    }
+
+    /// A connection or an event postpones the expiry of the user's attributes.
+    pub(crate) fn activity_keeps_attributes(self) -> bool {
+        self >= Version::ACTIVITY
+    }
+
+    /// Repeated offers are not reported while the outcome log is half full.
+    pub(crate) fn limits_repeated_offers(self) -> bool {
+        self >= Version::FOURTEENTH
+    }
+
+    /// An edit of a variant restarts the comparison of the variants.
+    pub(crate) fn restarts_edited_experiments(self) -> bool {
+        self >= Version::FOURTEENTH
+    }
+
+    /// In a built-in view, a placeholder that `personalize` does not list gets its fallback.
+    pub(crate) fn fills_unlisted_placeholders(self) -> bool {
+        self >= Version::FOURTEENTH
+    }
+
+    /// A checklist is offered without the items whose campaigns have ended.
+    pub(crate) fn omits_ended_items(self) -> bool {
+        self >= Version::FOURTEENTH
+    }
+}
+
 impl Default for Version {
     /// A log that records no version was created under rule version 1.
     fn default() -> Version {

@@ -184,6 +184,13 @@ impl OutcomeLog {
         self.sealed_bytes + self.open_bytes > settings.outcomes_bytes_max || self.retained_count() > settings.outcomes_count_max()
     }
 
+    /// Returns whether a delivery's later offers are reported. Every page view can cause one, so they must leave room
+    /// for answers.
+    pub(crate) fn takes_repeated_offers(&self, settings: &Settings) -> bool {
+        let is_half_full = self.bytes() >= settings.outcomes_bytes_max / 2 || self.retained_count() >= settings.outcomes_count_max() / 2;
+        !(settings.omits_repeated_offers || is_half_full && settings.version.limits_repeated_offers())
+    }
+
     /// Returns whether the user is a visitor, and visitors fill half of the log's size or count limit. If so, it counts
     /// an outcome as reduced.
     pub(crate) fn reduces(&mut self, user: &UserId, settings: &Settings) -> bool {

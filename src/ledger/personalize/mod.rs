@@ -62,13 +62,22 @@ pub fn first_error(json: &str, names: &[String]) -> Option<(String, PlaceholderE
     })
 }
 
-/// Returns the path and the name of each placeholder in a text or link that `names` does not list.
+/// A placeholder whose name `personalize` does not list.
+pub(crate) struct Unlisted {
+    /// The path of its text or link.
+    pub field: String,
+    pub name: String,
+    pub has_fallback: bool,
+}
+
+/// Returns each placeholder in a text or link that `names` does not list.
 #[must_use]
-pub(crate) fn unlisted(json: &str, names: &[String]) -> Vec<(String, String)> {
+pub(crate) fn unlisted(json: &str, names: &[String]) -> Vec<Unlisted> {
     let (templates, mut found) = (Templates::scan(json), Vec::new());
     for template in templates.all.iter().filter(|template| templates.usage(template) != Usage::Setting) {
-        let unlisted = placeholders(&template.text, Usage::Text, |name| !names.iter().any(|listed| listed == name));
-        found.extend(unlisted.iter().map(|placeholder| (template.field(), placeholder.name.to_owned())));
+        for Placeholder { name, fallback, .. } in placeholders(&template.text, Usage::Text, |name| !names.iter().any(|listed| listed == name)) {
+            found.push(Unlisted { field: template.field(), name: name.to_owned(), has_fallback: !fallback.is_empty() });
+        }
     }
     found
 }

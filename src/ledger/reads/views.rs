@@ -31,7 +31,10 @@ pub(super) fn delivery_views(user: &User, campaigns: &Campaigns, at: LedgerTime,
 
 /// Returns all stored deliveries, in publish order.
 pub(super) fn all_delivery_views(user: &User, campaigns: &Campaigns, at: LedgerTime, version: Version) -> Vec<DeliveryView> {
-    views(user, campaigns, at, version, |_| true, |_| true)
+    let mut views = views(user, campaigns, at, version, |_| true, |_| true);
+    views.extend(user.late_records.records().map(|record| settled_view(record, campaigns)));
+    views.sort_by_key(|view| view.sequence);
+    views
 }
 
 /// Returns all stored deliveries of one engagement ID, in publish order.

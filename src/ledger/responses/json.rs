@@ -21,6 +21,22 @@ pub(super) fn field<'a>(fields: &[(Text<'a>, &'a RawValue)], name: &str) -> Opti
     fields.iter().rev().find(|(Text(known), _)| known == name).map(|(_, value)| *value)
 }
 
+/// Splits a key such as `q1@3` into the question's ID and the revision in which it was answered. See `answer_set`.
+pub(super) fn split_key(key: &str) -> (&str, Option<u64>) {
+    let earlier = key.split_once('@').and_then(|(id, revision)| Some((id, Some(revision.parse().ok()?))));
+    earlier.unwrap_or((key, None))
+}
+
+/// Like [`field`], but also finds an answer that has a revision in its key.
+pub(super) fn answer<'a>(fields: &[(Text<'a>, &'a RawValue)], id: &str) -> Option<&'a RawValue> {
+    field(fields, id).or_else(|| fields.iter().find(|(Text(key), _)| split_key(key).0 == id).map(|(_, value)| *value))
+}
+
+/// Returns whether a key of the object has a revision.
+pub(super) fn has_earlier_answers(json: &[u8]) -> bool {
+    json.contains(&b'@') && fields(json).iter().any(|(Text(key), _)| split_key(key).1.is_some())
+}
+
 struct Fields;
 
 impl<'a> Visitor<'a> for Fields {

@@ -8,6 +8,7 @@
 //! - [`import`] derives responses from outcomes, for the upgrade to rule version 7.
 //! - [`query`] defines the reads of a shard's store.
 //! - [`questions`] reads a payload's questions, and [`layouts`] keeps them across edits.
+//! - `answer_set` combines the answers that a device sends with the stored ones.
 //! - [`pairing`] and [`question_map`] relate the answers of all revisions, [`filter`] selects responses, and [`summary`]
 //!   counts them. `rule_checks` compares conditions with the possible answers, `stops` counts a tour's stops, and
 //!   `topics` sorts comments.
@@ -19,6 +20,7 @@ pub mod questions;
 pub mod layouts;
 pub(crate) mod pairing;
 pub mod question_map;
+pub(crate) mod answer_set;
 pub mod filter;
 mod rule_checks;
 pub(crate) mod stops;
@@ -226,4 +228,6 @@ pub struct StorageEffects {
     pub evicted_outcomes: u64,
     /// The number of visitors' outcomes that were omitted or stored without data.
     pub reduced_outcomes: u64,
+    /// The number of late records that were evicted before their retention ended.
+    pub evicted_late_records: u64,
 }

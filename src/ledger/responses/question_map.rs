@@ -98,6 +98,21 @@ pub(super) struct Answered<'a> {
     pub answer: Option<Answer>,
 }
 
+/// The question and the labels under which a valid answer is counted.
+#[derive(PartialEq, Eq)]
+pub(super) struct Meaning {
+    question: usize,
+    labels: Vec<usize>,
+}
+
+impl Answered<'_> {
+    /// Returns the indexes of the selected labels, or `None` unless the answer is valid.
+    fn labels(&self) -> Option<impl Iterator<Item = usize>> {
+        let Answer::Valid(bits) = self.answer? else { return None };
+        Some(self.target.labels.iter().enumerate().filter(move |(bit, _)| bits & 1 << bit != 0).map(|(_, label)| *label))
+    }
+}
+
 /// The keys under which the answers to one question of one layout are counted.
 pub(crate) struct Keys<'a> {
     pub question: &'a MappedQuestion,
@@ -227,7 +242,7 @@ impl QuestionMap {
         let origin = Origin::from(record);
         let is_comment = |name: &str| match self.questions_seen(&origin) {
             [] => !name.starts_with('$'),
-            _ => self.seen(&origin).flat_map(|own| &self.layouts[own.layout].questions).any(|question| question.has_comment_in(name)),
+            _ => self.seen(&origin).flat_map(|own| &self.layouts[own.layout].questions).any(|question| question.has_comment_in(json::split_key(name).0)),
         };
         let answers = json::fields(&data.0).into_iter().filter(|(Text(name), _)| is_comment(name));
         topics.find_in(&answers.filter_map(|(_, answer)| serde_json::from_str(answer.get()).ok()).collect::<Vec<_>>())
@@ -247,14 +262,52 @@ impl QuestionMap {
         })
     }
 
+    /// Returns whether an edit has changed the questions, choices or buttons.
+    pub(crate) fn is_edited(&self) -> bool {
+        self.spans.len() > 1
+    }
+
+    /// Returns whether any revision has had a question with this ID.
+    pub(super) fn has_had(&self, id: &str) -> bool {
+        self.questions.iter().any(|mapped| mapped.question.id == id)
+    }
+
+    /// Checks an answer against the last form that its question had up to the origin's revision.
+    fn check_earlier(&self, origin: &Origin, id: &str, value: &RawValue) -> Option<Answered<'_>> {
+        let since_launch = Origin { started_at: Some(LedgerTime(0)), ..origin.clone() };
+        let mut questions = self.seen(&since_launch).flat_map(|own| self.layouts[own.layout].questions.iter().zip(&own.targets));
+        let (question, target) = questions.find(|(question, _)| question.id == id)?;
+        Some(Answered { question, target, answer: Some(question.check(value)) })
+    }
+
+    /// Returns what an answer means in the origin's revision, or `None` if it is not valid there.
+    pub(super) fn meaning_of(&self, origin: &Origin, id: &str, value: &RawValue) -> Option<Meaning> {
+        let answered = self.check_earlier(origin, id, value)?;
+        Some(Meaning { question: answered.target.question, labels: answered.labels()?.collect() })
+    }
+
+    /// Checks the answers that have a revision in their key, each against that revision.
+    fn with_own_revision<'a>(&'a self, origin: &Origin, data: &Fields<'_>) -> impl Iterator<Item = Answered<'a>> {
+        data.iter().filter(|_| self.is_edited()).filter_map(|(Text(key), value)| {
+            let (id, revision) = json::split_key(key);
+            self.check_earlier(&Origin::new(revision?, origin.variant.clone()), id, value)
+        })
+    }
+
     /// Checks the data against the questions that the user saw, in order.
     pub(super) fn answers<'a>(&'a self, origin: &Origin, data: &Fields<'_>) -> Vec<Answered<'a>> {
-        self.seen(origin).next().map_or_else(Vec::new, |own| self.check(own, data).collect())
+        let mut answers: Vec<Answered<'a>> = self.seen(origin).next().map_or_else(Vec::new, |own| self.check(own, data).collect());
+        for earlier in self.with_own_revision(origin, data) {
+            if let Some(open) = answers.iter_mut().find(|known| known.question.id == earlier.question.id && known.answer.is_none()) {
+                *open = earlier;
+            }
+        }
+        answers
     }
 
     /// Adds the answers that were given before an edit and do not fit the revision in which the user continued.
     pub(super) fn add_earlier_answers<'a>(&'a self, origin: &Origin, data: &Fields<'_>, answers: &mut Vec<Answered<'a>>) {
-        let earlier = self.seen(origin).skip(1).flat_map(|own| self.check(own, data));
+        let earlier = self.with_own_revision(origin, data).chain(self.seen(origin).skip(1).flat_map(|own| self.check(own, data)));
         for valid in earlier.filter(|earlier| matches!(earlier.answer, Some(Answer::Valid(_)))) {
             match answers.iter_mut().find(|known| known.question.id == valid.question.id) {
                 Some(known) if known.answer == Some(Answer::Invalid) => *known = valid,
@@ -264,7 +317,7 @@ impl QuestionMap {
         }
     }
 
-    /// Returns whether [`QuestionMap::with_current_keys`] leaves all answers of this origin as they are.
+    /// Returns whether [`QuestionMap::with_current_keys`] leaves the answers with plain keys as they are.
     pub(crate) fn has_current_keys(&self, origin: &Origin) -> bool {
         self.seen(origin).all(|own| own.has_current_keys)
     }
@@ -272,13 +325,13 @@ impl QuestionMap {
     /// Returns a user's answers with the keys that the summary uses for questions, choices and buttons.
     #[must_use]
     pub fn with_current_keys<'a>(&self, origin: &Origin, data: &'a [u8]) -> Cow<'a, [u8]> {
-        if self.has_current_keys(origin) {
+        if self.has_current_keys(origin) && !(self.is_edited() && json::has_earlier_answers(data)) {
             return Cow::Borrowed(data);
         }
         let fields = json::fields(data);
         let mut answers = self.answers(origin, &fields);
         self.add_earlier_answers(origin, &fields, &mut answers);
-        let field = |(Text(name), value): &(Text<'_>, &RawValue)| match answers.iter().find(|known| known.question.id == *name) {
+        let field = |(Text(name), value): &(Text<'_>, &RawValue)| match answers.iter().find(|known| known.question.id == json::split_key(name).0) {
             Some(answered) => {
                 let key = Value::from(self.questions[answered.target.question].key.as_str());
                 format!("{key}:{}", self.selected_keys(answered).map_or_else(|| value.to_string(), |keys| keys.to_string()))
@@ -295,7 +348,7 @@ impl QuestionMap {
         self.add_earlier_answers(origin, &fields, &mut answers);
         let entry = |answered: &Answered<'_>| {
             let Answer::Valid(_) = answered.answer? else { return None };
-            let given = || serde_json::from_str(json::field(&fields, &answered.question.id)?.get()).ok();
+            let given = || serde_json::from_str(json::answer(&fields, &answered.question.id)?.get()).ok();
             // Any value fits a question without an answer, so its value must not be shown.
             let value =
                 if answered.question.kind == QuestionKind::Info { Value::Null } else { self.selected_keys(answered).or_else(given)? };
@@ -305,10 +358,9 @@ impl QuestionMap {
     }
 
     /// Returns a valid choice, list of choices or button as its keys.
-    fn selected_keys(&self, &Answered { question, target, answer }: &Answered<'_>) -> Option<Value> {
-        let Answer::Valid(bits) = answer? else { return None };
-        let selected = target.labels.iter().enumerate().filter(|(bit, _)| bits & 1 << bit != 0);
-        let mut keys = selected.map(|(_, label)| self.questions[target.question].labels[*label].key.as_str());
+    fn selected_keys(&self, answered: &Answered<'_>) -> Option<Value> {
+        let Answered { question, target, .. } = answered;
+        let mut keys = answered.labels()?.map(|label| self.questions[target.question].labels[label].key.as_str());
         match question.kind {
             QuestionKind::One(_) => keys.next().map(Value::from),
             QuestionKind::Some(_) => Some(keys.collect()),

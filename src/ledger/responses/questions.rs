@@ -14,6 +14,9 @@ use crate::ledger::model::Payload;
 use crate::ledger::model::engagement::CHECKLIST_KIND;
 use crate::ledger::targeting::attributes;
 
+/// The size of the longest choice ID, with its quotes.
+const CHOICE_MAX_BYTES: usize = 34;
+
 /// One question of a survey, one item of a checklist, or the buttons of a message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Question {
@@ -230,6 +233,23 @@ pub(crate) fn valid_answers(questions: &[Question], data: &Payload) -> Vec<(Stri
         Some((question.id.clone(), attributes::Value::from_json(&serde_json::from_str(answer.get()).ok()?)?))
     };
     questions.iter().filter_map(answer).collect::<BTreeMap<_, _>>().into_iter().collect()
+}
+
+/// Returns the answers to these questions that have a revision in their key, with that key.
+pub(crate) fn earlier_answers(ids: &[String], data: &Payload) -> Vec<(String, attributes::Value)> {
+    let is_selected = |key: &str| matches!(json::split_key(key), (id, Some(_)) if ids.iter().any(|known| known == id));
+    let fields = json::fields(&data.0).into_iter().filter(|(Text(key), _)| is_selected(key)).take(ids.len());
+    let small = fields.filter(|(_, answer)| answer.get().len() <= CHOICE_MAX_BYTES);
+    small.filter_map(|(Text(key), answer)| Some((key.into_owned(), attributes::Value::from_json(&serde_json::from_str(answer.get()).ok()?)?))).collect()
+}
+
+/// Returns the index of the question that follows an answer, or the number of questions at the end. It never leads back.
+pub(super) fn following(questions: &[Question], index: usize, answer: Answer) -> usize {
+    match questions[index].branch_for(answer) {
+        Some("end") => questions.len(),
+        Some(target) => questions.iter().position(|question| question.id == target).unwrap_or(0).max(index + 1),
+        None => index + 1,
+    }
 }
 
 /// Follows the branches to the first question without an answer. Returns `None` if the user reached the end.

@@ -68,7 +68,7 @@ impl SummarySpec {
 
     /// Returns the groups in which a response counts, if [`SummarySpec::is_by_client_data`]. An invalid value has none.
     fn valid_values(&self, data: &[(Text<'_>, &RawValue)], answers: &[Answered<'_>]) -> Vec<String> {
-        let text = |name: &str| serde_json::from_str::<String>(json::field(data, name)?.get()).ok();
+        let text = |name: &str| serde_json::from_str::<String>(json::answer(data, name)?.get()).ok();
         let Some(index) = self.by_question() else { return text(BY_LANGUAGE).filter(|tag| is_language(tag)).into_iter().collect() };
         match answers.iter().find(|answered| answered.target.question == index) {
             Some(Answered { question, .. }) if matches!(question.kind, QuestionKind::Text { .. }) => {

@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 
+use crate::ledger::user::state::late_records::LateRecords;
 use crate::ledger::features::participation::Participations;
 use crate::ledger::features::targeting::Targeting;
 use crate::ledger::model::{LedgerTime, Version, WindowId};
@@ -14,7 +15,7 @@ pub(crate) struct UserExtension<'a>(pub &'a User, pub Version);
 
 impl Serialize for UserExtension<'_> {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let User { reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at, participations, .. } = self.0;
+        let User { reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at, participations, late_records, .. } = self.0;
         let reset_in = Some(*reset_in).filter(|window| *window != WindowId::default());
         match self.1 {
             version if version.uses_original_format() => serializer.serialize_unit(),
@@ -24,19 +25,24 @@ impl Serialize for UserExtension<'_> {
             version if version < Version::EXPERIMENTS => {
                 (reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at, self.0.targeting()).serialize(serializer)
             }
-            _ => (reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at, self.0.targeting(), participations)
-                .serialize(serializer),
+            version => {
+                let fields = (reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at, self.0.targeting(), participations);
+                if version < Version::LATE_RECORDS { fields.serialize(serializer) } else { (fields, late_records).serialize(serializer) }
+            }
         }
     }
 }
 
 /// The decoded form of [`UserExtension`].
-pub(crate) type DecodedUserExtension =
+pub(crate) type DecodedUserExtension = (FieldsOfVersion8, LateRecords);
+pub(crate) type FieldsOfVersion8 =
     (Option<WindowId>, EvaluatedChange, Option<Box<Profile>>, u64, LedgerTime, Option<Box<Targeting>>, Participations);
 
 impl User {
     /// Sets the fields that are serialized separately, by [`UserExtension`].
-    pub(crate) fn take_newer(&mut self, newer: DecodedUserExtension) {
+    pub(crate) fn take_newer(&mut self, (newer, late_records): DecodedUserExtension) {
+        self.late_records = late_records;
+        self.late_records.recompute_due();
         let (reset_in, targeting);
         (reset_in, self.evaluated_change, self.profile, self.tags_issued_at, self.next_repeat_at, targeting, self.participations) = newer;
         self.reset_in = reset_in.unwrap_or_default();

@@ -11,10 +11,11 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::cold_users::ColdUser;
-use super::encoding::{DecodedUserExtension, UserExtension, encode};
+use super::encoding::{DecodedUserExtension, FieldsOfVersion8, UserExtension, encode};
 use super::notes::Notes;
 use super::sign_outs::ErasedSignOuts;
 use super::store::{KnownUser, Store};
+use crate::ledger::user::state::late_records::LateRecords;
 use crate::ledger::apply::cleanup::Cleanup;
 use crate::ledger::audit::AuditLog;
 use crate::ledger::campaign::collection::Collection;
@@ -232,6 +233,14 @@ fn user_entry(known: &KnownUser<'_>, version: Version) -> Vec<u8> {
 
 /// Decodes a [`DecodedUserExtension`] in the given snapshot format and returns the remaining bytes.
 fn read_newer(bytes: &[u8], format: u16) -> Option<(DecodedUserExtension, &[u8])> {
+    if format >= format_of(Version::LATE_RECORDS) {
+        return postcard::take_from_bytes(bytes).ok();
+    }
+    let (fields, rest) = read_fields_of_version_8(bytes, format)?;
+    Some(((fields, LateRecords::default()), rest))
+}
+
+fn read_fields_of_version_8(bytes: &[u8], format: u16) -> Option<(FieldsOfVersion8, &[u8])> {
     if format >= format_of(Version::EXPERIMENTS) {
         return postcard::take_from_bytes(bytes).ok();
     }

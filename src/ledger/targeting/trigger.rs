@@ -24,8 +24,14 @@ pub struct Trigger {
     pub delay: Millis,
     /// The time after the delay within which the campaign must be shown.
     pub expires: Millis,
+    /// Whether `expires` is the default, so that a publisher's event waits [`VISIT_WAIT`] for a user who is not in the app.
+    #[serde(default)]
+    pub waits_for_visit: bool,
 }
-impl_extensible!(Trigger);
+impl_extensible!(Trigger, released: 0, first: u64, as_released: |_| false, until 5: |trigger| !trigger.waits_for_visit);
+
+/// How long a trigger without `expires` waits for a user who was not in the app when a publisher's event fired it.
+pub const VISIT_WAIT: Millis = Millis(7 * 24 * 3_600_000);
 
 impl Trigger {
     /// Returns a hash that is equal for triggers that count the same events.

@@ -6,7 +6,7 @@
 
 use super::answers::{report_correction, report_step};
 use super::{Context, Delivery, Ending, OutcomeSubject, Settled, User};
-use crate::ledger::hooks;
+use crate::ledger::hooks::{self, Amendment};
 use crate::ledger::model::reply::{AckReply, Confirm};
 use crate::ledger::model::{Ack, Action, By, DeviceId, State};
 use crate::ledger::outcomes::outcome::OutcomeKind;
@@ -25,17 +25,33 @@ pub(crate) struct Progress {
     pub has_new_data: bool,
 }
 
+/// Whether the sender of an ack has received the progress of the user's other devices.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Contact {
+    /// It holds the delivery and is connected.
+    Holder,
+    /// It may have missed some. That includes the sender of a hello, whose earlier connection may still be attached.
+    OutOfTouch,
+}
+
+/// The message that has carried an ack.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Carrier {
+    Hello,
+    Other,
+}
+
 impl User {
     /// Applies an ack or dismiss. If a merge replaced the delivery with its key, it applies to the replacement.
-    pub fn ack(&mut self, context: &mut Context<'_>, by: &By, ack: &Ack) -> AckReply {
+    pub fn ack(&mut self, context: &mut Context<'_>, by: &By, ack: &Ack, carrier: Carrier) -> AckReply {
         match self.resolve_alias(&ack.id, ack.window, &by.device) {
-            Some(window) => self.route_ack(context, by, &Ack { window, ..ack.clone() }).about(ack.window),
-            None => self.route_ack(context, by, ack),
+            Some(window) => self.route_ack(context, by, &Ack { window, ..ack.clone() }, carrier).about(ack.window),
+            None => self.route_ack(context, by, ack, carrier),
         }
     }
 
     /// Rejects the ack, or passes it to the open delivery or the record with its key.
-    fn route_ack(&mut self, context: &mut Context<'_>, by: &By, ack: &Ack) -> AckReply {
+    fn route_ack(&mut self, context: &mut Context<'_>, by: &By, ack: &Ack, carrier: Carrier) -> AckReply {
         let key = ack.key();
         let open = self.buffer.find(&key, &by.device);
         if by.issued_at > 0 && self.is_signed_out(by.issued_at) {
@@ -47,31 +63,35 @@ impl User {
         }
         let Some(index) = open else { return self.ack_settled(context, &by.device, ack) };
         let steps = self.buffer.get(index).content.steps();
-        match u8::try_from(ack.step) {
-            Ok(step) if step <= steps => AckReply::Confirm(self.ack_open(context, index, by, ack, step)),
-            _ => AckReply::OutOfRange { id: key.id, window: key.window, steps },
+        if ack.step > u32::from(steps) {
+            return AckReply::OutOfRange { id: key.id, window: key.window, steps };
         }
+        AckReply::Confirm(self.ack_open(context, index, by, ack, carrier))
     }
 
-    fn ack_open(&mut self, context: &mut Context<'_>, index: usize, by: &By, ack: &Ack, step: u8) -> Confirm {
+    fn ack_open(&mut self, context: &mut Context<'_>, index: usize, by: &By, sent: &Ack, carrier: Carrier) -> Confirm {
         let delivery = self.buffer.get(index);
-        let amended = hooks::before_ack(self, context, delivery, ack);
-        let ack = amended.as_ref().map_or(ack, |amended| &amended.ack);
+        let is_connected = carrier == Carrier::Other && self.devices.connection_of(&by.device).is_some();
+        let contact = if is_connected && delivery.is_held_by(&by.device) { Contact::Holder } else { Contact::OutOfTouch };
+        let amended = hooks::before_ack(self, context, delivery, &by.device, contact, sent);
+        let ack = amended.as_ref().map_or(sent, |amended| &amended.ack);
+        // The caller has checked the range.
+        let step = ack.step as u8;
         let mut reply = match ack.is_dismiss {
             true => self.dismiss(context, index, by, ack, step),
             false if step < delivery.step && !mutant!(StepFalls) => confirm(context, delivery, delivery.state, ack),
-            false => self.advance(context, index, by, ack, step),
+            false => self.advance(context, index, by, ack, amended.as_ref().map(|amended| amended.reason)),
         };
         if let Some(amended) = amended {
-            hooks::after_amended_ack(self, context, &by.device, &amended, &mut reply);
+            hooks::after_amended_ack(self, context, &by.device, sent, &amended, &mut reply);
         }
         reply
     }
 
     /// Stores the ack's step and data. Then it settles the delivery, or sends the progress to the other holders.
-    fn advance(&mut self, context: &mut Context<'_>, index: usize, by: &By, ack: &Ack, step: u8) -> Confirm {
+    fn advance(&mut self, context: &mut Context<'_>, index: usize, by: &By, ack: &Ack, amendment: Option<Amendment>) -> Confirm {
         let delivery = self.buffer.get_mut(index);
-        let progress = store_progress(context, delivery, &by.device, ack, step);
+        let progress = store_progress(context, delivery, &by.device, ack, amendment);
         report_progress(context, delivery, &by.device, &progress);
         let reply = confirm(context, delivery, progress.state, ack);
         hooks::on_progress(self, context, index, &progress);
@@ -92,7 +112,7 @@ impl User {
         let delivery = self.buffer.get(index);
         for holder in delivery.holders() {
             if let Some(connection) = self.devices.connection_to_notify(&holder.device, by) {
-                let (id, window, step, data) = (delivery.id(), delivery.window, u32::from(delivery.step), delivery.data().cloned());
+                let (id, window, step, data) = (delivery.id(), delivery.window, u32::from(delivery.step), hooks::data_for_device(context, delivery));
                 context.send(connection, Action::Progress { id, window, step, data });
             }
         }
@@ -101,7 +121,7 @@ impl User {
     /// Handles an ack or dismiss for a delivery that is not open. Its state stays, but a late answer is kept.
     fn ack_settled(&mut self, context: &mut Context<'_>, device: &DeviceId, ack: &Ack) -> AckReply {
         let key = ack.key();
-        let record = self.settled.find(&key, device).map(|record| self.store_late_answer(context, record, device, ack));
+        let record = self.find_record(&key, device).map(|record| self.store_late_answer(context, record, device, ack));
         match record.or_else(|| hooks::find_test_record(self, &key, device)) {
             None => AckReply::Unknown { id: key.id, window: key.window },
             Some(record) if ack.step > u32::from(record.steps) => {
@@ -112,13 +132,17 @@ impl User {
     }
 }
 
-fn store_progress(context: &Context<'_>, delivery: &mut Delivery, device: &DeviceId, ack: &Ack, step: u8) -> Progress {
+fn store_progress(context: &Context<'_>, delivery: &mut Delivery, device: &DeviceId, ack: &Ack, amendment: Option<Amendment>) -> Progress {
+    let step = ack.step as u8;
     let Delivery { state: state_before, step: step_before, .. } = *delivery;
     let was_seen = delivery.is_seen();
     let is_different = ack.data.as_ref() != delivery.data();
     let has_advanced = step > step_before;
 
-    let has_data = delivery.accept_data(context, device, ack, step);
+    let has_data = match amendment {
+        Some(Amendment::Filled { is_sent_data }) => delivery.accept_merged_data(device, ack, step, is_sent_data),
+        _ => delivery.accept_data(context, device, ack, step),
+    };
     let state = delivery.advance_to(step);
     delivery.set_deferral(device, None);
     if has_advanced && context.settings.version.tracks_advancing_device() {

@@ -63,7 +63,7 @@ impl User {
         let mut ended = None;
         for now in alias_chain(keys, id, window) {
             let key = Key { id: id.clone(), window: now };
-            let record = self.settled.find(&key, device);
+            let record = self.find_record(&key, device);
             if self.buffer.find(&key, device).is_some() || record.as_ref().is_some_and(ends_other_copy) {
                 return Some(now);
             }

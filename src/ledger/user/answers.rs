@@ -1,38 +1,61 @@
-//! Decides whose data a delivery keeps when a device answers while it is offline.
-//!
-//! - While the delivery is open, stale data does not replace newer data.
-//! - After it has settled, a late answer is still stored (G12).
-//!
-//! A response that a late answer begins has the user's token tags only if the answer came in a hello or a device was
-//! connected. After a merge, a late answer is stored under the new ID. If the delivery had already settled with data
-//! under the old ID, that response stays as a duplicate.
-//!
-//! An edit can leave a survey with more questions than `steps`, and the extra questions share one step. Late answers to
-//! them therefore replace the stored answers of that step only if they complete the survey.
+//! Decides whose data an open delivery keeps when a device answers while it is offline: stale data does not replace
+//! newer data. `late` decides this for a settled delivery, and `features::survey_answers` refines both for surveys.
 
 use serde::{Deserialize, Serialize};
 
-use super::state::settled::{CampaignDelivery, Standing};
-use super::{Context, Delivery, OutcomeSubject, Settled, User};
-use crate::ledger::campaign::registry::Campaigns;
+use super::state::delivery::holder_hash;
+use super::{Context, Delivery, OutcomeSubject, Settled};
 use crate::ledger::hooks;
 use crate::ledger::model::engagement::hash_of;
-use crate::ledger::model::{Ack, DeviceId, Payload, State, Version};
+use crate::ledger::model::{Ack, DeviceId, Payload, State, impl_extensible};
 use crate::ledger::outcomes::outcome::OutcomeKind;
 
 /// Maximum number of outcomes per delivery for acks that repeat a step with other data. Without a limit, one user could
 /// fill the outcome log.
 const CORRECTIONS_MAX: u8 = 20;
 
+/// Maximum number of devices that a [`DataSource`] remembers as having been offered the data.
+const OFFERED_MAX: usize = 8;
+
 /// The origin of an open delivery's data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub(crate) struct DataSource {
     /// The device that last changed the data or advanced the step.
-    device: DeviceId,
+    pub device: DeviceId,
     /// Higher than the delivery's step if the data came with a dismiss whose earlier acks never arrived.
-    step: u8,
+    pub step: u8,
     /// The revision that the user answered.
-    revision: u64,
+    pub revision: u64,
+    /// Whether the data also has answers that this device has not seen.
+    #[serde(default)]
+    pub is_merged: bool,
+    /// Hashes of the other devices that were offered this data, oldest first.
+    #[serde(default)]
+    pub offered_to: Vec<u32>,
+}
+impl_extensible!(DataSource, released: 3, first: &'de str, as_released: |source| !source.is_merged && source.offered_to.is_empty());
+
+impl DataSource {
+    pub fn new(device: &DeviceId, step: u8, revision: u64) -> DataSource {
+        DataSource { device: device.clone(), step, revision, is_merged: false, offered_to: Vec::new() }
+    }
+
+    pub fn was_offered_to(&self, device: &DeviceId) -> bool {
+        self.offered_to.contains(&holder_hash(device))
+    }
+
+    /// Returns whether the device has sent exactly this data, or was offered it.
+    pub fn is_known_to(&self, device: &DeviceId) -> bool {
+        self.device == *device && !self.is_merged || self.was_offered_to(device)
+    }
+
+    pub fn record_offer(&mut self, device: &DeviceId) {
+        if !self.is_known_to(device) {
+            self.offered_to.push(holder_hash(device));
+            self.offered_to.drain(..self.offered_to.len().saturating_sub(OFFERED_MAX));
+        }
+    }
 }
 
 /// The facts about a settled delivery's data that a late answer is compared with.
@@ -100,7 +123,7 @@ impl Delivery {
         let is_source = self.source.as_ref().map_or_else(|| !self.is_advanced_by_another(device), |source| source.device == *device);
         let is_current = is_further || is_source || self.is_held_by(device) || self.data().is_none() || mutant!(StaleDataWins);
         // A checklist's data has had the stored ticks added.
-        let accepted = ack.data.as_ref().filter(|_| is_current || context.keeps_ticks_of(self));
+        let accepted = ack.data.as_ref().filter(|_| is_current || context.keeps_ticks_of(self) || hooks::was_offered_answers(context, self, device));
         let revision = match accepted {
             Some(data) if is_further || self.data() != Some(data) => {
                 self.set_data(data);
@@ -109,8 +132,16 @@ impl Delivery {
             None if is_further && !ack.is_dismiss && self.data().is_some() => self.data_revision(),
             _ => return accepted.is_some(),
         };
-        self.source = Some(Box::new(DataSource { device: device.clone(), step: step.max(self.step), revision }));
+        self.source = Some(Box::new(DataSource::new(device, step.max(self.step), revision)));
         accepted.is_some()
+    }
+
+    /// Like [`Delivery::accept_data`], for data that includes the stored answers and so cannot be stale.
+    pub(crate) fn accept_merged_data(&mut self, device: &DeviceId, ack: &Ack, step: u8, is_sent_data: bool) -> bool {
+        let Some(data) = &ack.data else { return false };
+        self.set_data(data);
+        self.source = Some(Box::new(DataSource { is_merged: !is_sent_data, ..DataSource::new(device, step, ack.revision) }));
+        true
     }
 
     /// Describes the data for the delivery's settled record.
@@ -151,7 +182,7 @@ impl Settled {
 
     /// Returns the step of the delivery's data, or `None` if it has none. A record from before rule version 8 is assumed
     /// to have data.
-    fn data_step(&self) -> Option<u8> {
+    pub(crate) fn data_step(&self) -> Option<u8> {
         self.data.map_or(Some(self.step), |data| (data.state() != DataState::Absent).then_some(data.step))
     }
 
@@ -161,58 +192,10 @@ impl Settled {
             self.data = replaced.data;
         }
     }
-
-    /// Returns whether late answers apply: the delivery was not completed or reset, nor its campaign deleted or archived.
-    pub(crate) fn takes_late_answers(&self, campaigns: &Campaigns, version: Version) -> bool {
-        let campaign = campaigns.get(&self.id).filter(|campaign| campaign.keeps_user_state());
-        let has_campaign =
-            campaign.is_some_and(|campaign| self.campaign_delivery.is_none_or(|past| past.campaign_number == campaign.number));
-        let is_reset = self.standing() == Standing::Reset || self.is_superseded() && !version.superseded_record_takes_answers();
-        self.state != State::Completed && !is_reset && (has_campaign || !self.is_of_campaign)
-    }
-}
-
-impl User {
-    /// Stores the data of an ack or dismiss for a settled delivery, if the delivery has no data or only data of a lower
-    /// step. Returns the record, which is updated in that case.
-    pub(crate) fn store_late_answer(&mut self, context: &mut Context<'_>, record: Settled, device: &DeviceId, ack: &Ack) -> Settled {
-        let (Some(data), Ok(step)) = (&ack.data, u8::try_from(ack.step)) else { return record };
-        if record.is_deleted() {
-            hooks::on_answer_after_deletion(context, &record);
-            return record;
-        }
-        hooks::keep_late_ticks(self, context, &record, data);
-        let is_enabled = context.settings.version.keeps_offline_answers() && !mutant!(LateAnswerDropped);
-        let is_newer = step <= record.steps && Some(step) > record.data_step();
-        if !is_enabled || !is_newer || !record.takes_late_answers(context.campaigns, context.settings.version) {
-            return record;
-        }
-        let sent_revision = record.data.map_or(0, |data| data.sent_revision);
-        let newest_revision = context.campaigns.get(&record.id).map_or(0, |campaign| campaign.content_revision).max(sent_revision);
-        let revision = answered_revision(ack, sent_revision, newest_revision);
-        hooks::before_late_answer(self, context, &record, ack, revision);
-        let subject = OutcomeSubject { revision, ..OutcomeSubject::engagement(record.id.clone(), Some(record.window)) };
-        context.report(
-            OutcomeKind::Late,
-            OutcomeSubject { device: Some(device.clone()), step: ack.step, data: Some(data.clone()), arm: record.arm, ..subject },
-        );
-        self.remove_record(context, &record);
-        // The answer proves that the user saw the delivery, so a postponed or triggered campaign must not repeat it.
-        let campaign_delivery = record.campaign_delivery.map(|past| CampaignDelivery { was_seen: true, ..past });
-        let is_target_missing = record.data.is_some_and(|data| data.is_target_missing);
-        let record = Settled {
-            data: Some(SettledData { hash: hash_of(data), step, sent_revision, is_target_missing }),
-            campaign_delivery,
-            ..record
-        };
-        self.store_record(&record, context);
-        hooks::after_late_answer(self, context, &record, data, revision);
-        record
-    }
 }
 
 /// Returns the revision that the client reports. Falls back to `sent` if it reports none, or one that does not exist.
-fn answered_revision(ack: &Ack, sent: u64, newest: u64) -> u64 {
+pub(crate) fn answered_revision(ack: &Ack, sent: u64, newest: u64) -> u64 {
     if (1..=newest).contains(&ack.revision) { ack.revision } else { sent }
 }
 

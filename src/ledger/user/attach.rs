@@ -2,6 +2,7 @@
 //!
 //! `screen` reconciles what the device shows.
 
+use super::ack::Carrier;
 use super::state::device::Usage;
 use super::{Context, Device, User};
 use crate::ledger::hooks;
@@ -111,7 +112,8 @@ impl User {
             self.update_tags(context, attach);
         }
         let by = By::posted(attach.device.clone());
-        attach.acks.iter().map(|ack| self.ack(context, &by, ack)).collect()
+        let carrier = if attach.greeting == Greeting::Hello { Carrier::Hello } else { Carrier::Other };
+        attach.acks.iter().map(|ack| self.ack(context, &by, ack, carrier)).collect()
     }
 
     /// Checks the device limit. Devices on a lease have an equal allowance of their own, so that an unreliable network

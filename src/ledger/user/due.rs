@@ -1,6 +1,6 @@
 //! Timed work for a user (expiring leases, grace periods, deliveries, windows and records), and the index that schedules it.
 
-use super::{Context, Delivery, Device, Ending, OutcomeSubject, User};
+use super::{Context, Delivery, Device, Ending, OutcomeSubject, Settled, User};
 use crate::ledger::hooks;
 use crate::ledger::model::time::NEVER;
 use crate::ledger::model::{Action, DeviceId, LedgerTime, Millis, Settings, State};
@@ -38,9 +38,14 @@ impl User {
         hooks::run_timers(self, context);
         if self.settled.forget_due().is_some_and(|due| due <= at) {
             let extended = hooks::before_records_expire(self, context);
-            self.settled.forget(at, context.settings.window_carry);
-            extended.iter().for_each(|record| self.store_record(record, context));
+            let carry = context.settings.window_carry;
+            let has_expired = |record: &Settled| record.times.forget_at(carry) <= at;
+            self.retire_records(context, has_expired, |user| {
+                user.settled.forget(at, carry);
+                extended.iter().for_each(|record| user.store_record(record, context));
+            });
         }
+        self.late_records.pass_time(at);
         hooks::before_profile_expires(self, context);
         if let Some(profile) = &mut self.profile {
             profile.pass_time(at);
@@ -164,7 +169,8 @@ impl User {
         let profile = profile.into_iter().chain(self.merge_wait_until(settings).filter(|until| *until > at));
         let requests = self.buffer.iter().filter_map(|delivery| delivery.request.as_ref()?.lapses_at);
         let waits = waits.chain(requests).chain(repeat).chain(unseen).chain(spaced.filter(|until| *until > at)).chain(profile);
-        leases.chain(grace_periods).chain(expiries).chain(waits).chain(spreads).chain(window).chain(self.settled.forget_due()).min()
+        let records = self.settled.forget_due().into_iter().chain(self.late_records.next_due());
+        leases.chain(grace_periods).chain(expiries).chain(waits).chain(spreads).chain(window).chain(records).min()
     }
 }
 

@@ -88,13 +88,14 @@ impl User {
         match engagement.window {
             Some(length) => Window::open(context.next_window(), context.at, length),
             None if version.delivery_shares_session_window() => session,
-            // The delivery gets a full window length from now, but its key uses the current session window's ID.
+            // The delivery gets a full window length from now or from its `not_before`, but its key uses the current session window's ID.
             None => {
                 // A session window opened under a longer `window_length` can outlast this delivery's record. Using its
                 // ID would allow the same key to be issued twice.
                 let outlives = session.closes_at > context.at.plus(window_length);
                 let id = if outlives || self.reset_in == session.id { context.next_window() } else { session.id };
-                Window::open(id, context.at, window_length)
+                let not_before = engagement.not_before.filter(|_| version.lifetime_starts_at_not_before());
+                Window::open(id, context.at.max(not_before.unwrap_or_default()), window_length)
             }
         }
     }

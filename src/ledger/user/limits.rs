@@ -1,7 +1,7 @@
 //! The limits on a user's replay buffer and records, and what happens to a delivery that exceeds them.
 
 use super::state::DELIVERY_BYTES;
-use super::{Context, Delivery, Ending, Spread, User};
+use super::{Context, Delivery, Ending, Settled, Spread, User};
 use crate::ledger::model::limits::{BufferLimits, FOREVER_MAX, Overflow};
 use crate::ledger::model::reply::ExceededLimit;
 use crate::ledger::model::{Settings, State};
@@ -74,7 +74,8 @@ impl User {
         if self.records_count() >= records_max {
             let others = self.buffer.len() + self.spreads.len();
             let settled_max = (records_max + self.uncounted()).saturating_sub(others + 1);
-            self.settled.make_room(settled_max, context.at, window_carry);
+            let blocks_nothing = |record: &Settled| !record.times.is_blocking(context.at, window_carry);
+            self.retire_records(context, blocks_nothing, |user| user.settled.make_room(settled_max, context.at, window_carry));
         }
         if self.records_count() >= records_max { Err(ExceededLimit::Records) } else { Ok(()) }
     }

@@ -6,7 +6,7 @@
 //! - `attach`, `screen`, `detach`: connections, and reconciling what they show.
 //! - `candidates`, `device_filter`, `usage`: which device gets an offer.
 //! - `groups`, `defer`: deliveries that wait for their turn or their page.
-//! - `dismiss`, `answers`, `aliases`: snoozes, stale and late data, and keys that a merge has replaced.
+//! - `dismiss`, `answers`, `late`, `aliases`: snoozes, stale and late data, and keys that a merge has replaced.
 //! - `revise`, `withdraw`: a publisher changes, ends or resets a delivery.
 //! - `revoke`: a publisher signs out or erases the user.
 //! - `due`, `limits`: expiry, and a full replay buffer.
@@ -28,6 +28,7 @@ pub(super) mod groups;
 mod defer;
 mod dismiss;
 pub(super) mod answers;
+mod late;
 pub(super) mod aliases;
 mod revise;
 mod withdraw;

@@ -54,9 +54,13 @@ impl User {
     fn offer(&mut self, context: &mut Context<'_>, index: usize, candidate: &Candidate) {
         let is_first = self.buffer.get(index).state == State::Queued;
         self.track_holder(context, index, &candidate.device);
-        self.buffer.get_mut(index).offer_to(&candidate.device);
+        let delivery = self.buffer.get_mut(index);
+        delivery.offer_to(&candidate.device);
+        if let Some(source) = delivery.source.as_mut().filter(|_| context.settings.version.protects_survey_answers()) {
+            source.record_offer(&candidate.device);
+        }
         let delivery = self.buffer.get(index);
-        if is_first || !context.settings.omits_repeated_offers {
+        if is_first || context.outcomes.takes_repeated_offers(context.settings) {
             context.report(OutcomeKind::Offered, OutcomeSubject::delivery(delivery, Some(&candidate.device)));
         }
         self.send_offer(context, candidate.connection, delivery, &candidate.device, delivery.offers);

@@ -3,7 +3,6 @@
 use super::idempotency::Duplicate;
 use super::state::delivery::buffered_bytes;
 use super::{Context, Delivery, User};
-use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::hooks;
 use crate::ledger::model::reply::{ExceededLimit, PublishReply};
 use crate::ledger::model::{Action, Content, Engagement};
@@ -59,15 +58,16 @@ impl User {
     pub(crate) fn send_update(&self, context: &mut Context<'_>, delivery: &mut Delivery) {
         let connections: Vec<_> = delivery.holders().iter().filter_map(|holder| self.devices.connection_of(&holder.device)).collect();
         for connection in connections.into_iter().filter(|_| !mutant!(UpdateNotSent)) {
-            context.send(connection, self.update_of(context.campaigns, delivery));
+            context.send(connection, self.update_of(context, delivery));
             delivery.mark_content_sent();
         }
     }
 
     /// Builds the update message for a delivery whose payload changed.
-    pub(crate) fn update_of(&self, campaigns: &Campaigns, delivery: &Delivery) -> Action {
-        let (id, window, payload, revision) = (delivery.id(), delivery.window, delivery.content.payload(), delivery.content.revision());
-        match hooks::personal_values(self, campaigns, delivery) {
+    pub(crate) fn update_of(&self, context: &Context<'_>, delivery: &Delivery) -> Action {
+        let (id, window, revision) = (delivery.id(), delivery.window, delivery.content.revision());
+        let payload = hooks::without_ended_items(self, context, delivery).unwrap_or_else(|| delivery.content.payload());
+        match hooks::personal_values(self, context, delivery) {
             Some(values) => Action::PersonalUpdate { id, window, payload, revision, values: Box::new(values) },
             None => Action::Update { id, window, payload, revision },
         }

@@ -117,13 +117,18 @@ impl User {
         let held = self.buffer.find(key, &attach.device).map(|index| self.buffer.get(index));
         if let Some(delivery) = held.filter(|delivery| delivery.is_held_by(&attach.device) && delivery.content.revision() > client_revision)
         {
-            context.send(attach.connection, self.update_of(context.campaigns, delivery));
+            context.send(attach.connection, self.update_of(context, delivery));
         }
     }
 
     /// Returns whether the device may become the holder of a delivery that it shows but does not hold.
     fn may_hold(&self, context: &Context<'_>, attach: &Attach, delivery: &Delivery, filter: DeviceFilter) -> bool {
         if delivery.is_waiting(context.at) || delivery.is_overdue(context.at) || self.is_group_on_screen(delivery) {
+            return false;
+        }
+        // The view has closed, although its dismissal did not end the delivery.
+        let is_dismissed = attach.acks.iter().any(|ack| ack.is_dismiss && delivery.is_key(&ack.key(), &attach.device));
+        if is_dismissed && context.settings.version.protects_survey_answers() {
             return false;
         }
         // A view that is open outlasts its request.
@@ -179,8 +184,9 @@ fn send_progress_if_behind(
     // A checklist's ticks never advance the step. Those that the ledger added have no source.
     let has_added_ticks = context.settings.version.keeps_ticks() && delivery.source.is_none() && delivery.data().is_some();
     let may_lack_ticks = has_added_ticks || delivery.has_data_from_another(device);
-    if is_behind || may_lack_answers || may_lack_ticks && context.campaigns.is_checklist(&delivery.content, context.settings.version) {
-        let (id, data) = (delivery.id(), delivery.data().cloned());
+    let lacks_merged_answers = delivery.source.as_ref().is_some_and(|source| source.is_merged && !source.is_known_to(device));
+    if is_behind || may_lack_answers || lacks_merged_answers || may_lack_ticks && context.campaigns.is_checklist(&delivery.content, context.settings.version) {
+        let (id, data) = (delivery.id(), hooks::data_for_device(context, delivery));
         context.send(*connection, Action::Progress { id, window: delivery.window, step, data });
     }
 }

@@ -30,8 +30,9 @@ impl User {
         }
         hooks::on_ending(self, context, delivery, ending);
         let device = ending.by.as_ref().map(|by| &by.device);
-        // An erased user's answers must not reach the outcome log.
-        let data = delivery.data().filter(|_| ending.reason != Some(Reason::UserForgotten)).cloned();
+        // The answers of an erased user, or to a removed campaign, must not reach the outcome log.
+        let is_removed = context.settings.version.clears_removed_campaigns() && delivery.content.campaign().is_some_and(|number| context.campaigns.is_removed(number));
+        let data = delivery.data().filter(|_| ending.reason != Some(Reason::UserForgotten) && !is_removed).cloned();
         let about = OutcomeSubject { reason: ending.reason, data, ..OutcomeSubject::delivery(delivery, device) };
         if mutant!(OutcomeTwice) {
             context.report(settling_outcome(ending.state), about.clone());
@@ -48,10 +49,7 @@ impl User {
     }
 
     pub(crate) fn remove_record(&mut self, context: &Context<'_>, record: &Settled) {
-        let carry = context.settings.window_carry;
-        let others: Vec<Settled> = self.settled.of(&record.id).filter(|other| other != record).collect();
-        self.settled.forget_all_of(&record.id, carry);
-        others.iter().for_each(|other| self.settled.insert(other, carry));
+        self.settled.remove_of(&record.id, context.settings.window_carry, |other| other == record);
     }
 }
 

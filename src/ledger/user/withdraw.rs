@@ -58,6 +58,7 @@ impl User {
             );
         }
         self.settled.forget_all_of(id, context.settings.window_carry);
+        self.late_records.remove(id, None);
         self.reset_in = self.window.map(|window| window.id).unwrap_or_default();
         hooks::on_reset(self, context, id);
     }

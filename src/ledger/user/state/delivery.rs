@@ -543,7 +543,9 @@ impl Delivery {
             Some(window) => self.published_at.plus(window),
             None => self.closes_at,
         };
-        let needs_data = !self.is_test && (ending.state != State::Completed || self.data().is_some());
+        let is_unoffered_publish = self.state == State::Queued && !is_seen && !self.is_of_campaign() && self.data().is_none();
+        let may_get_data = ending.state != State::Completed && !(is_unoffered_publish && context.settings.version.keeps_late_records());
+        let needs_data = !self.is_test && (may_get_data || self.data().is_some());
         Settled {
             id: self.id(),
             window: self.window,
@@ -578,7 +580,7 @@ fn device_hash(device: &DeviceId) -> u8 {
     (xxh3_64(device.as_str().as_bytes()) % 255) as u8 + 1
 }
 
-fn holder_hash(device: &DeviceId) -> u32 {
+pub(in crate::ledger::user) fn holder_hash(device: &DeviceId) -> u32 {
     (xxh3_64(device.as_str().as_bytes()) as u32).max(1)
 }
 

@@ -2,7 +2,7 @@
 //!
 //! A [`User`] has a replay `buffer` of open deliveries (`delivery`, `request`), the records of `settled` ones,
 //! device-scoped engagements (`spread`), devices (`device`) and an optional [`profile`]. `settled_records`, `packed`
-//! and `device_names` store the records compactly.
+//! and `device_names` store the records compactly. `late_records` has what only a late answer still needs.
 
 pub(crate) mod buffer;
 pub(crate) mod delivery;
@@ -13,6 +13,7 @@ pub(crate) mod device;
 pub(crate) mod profile;
 pub(crate) mod evaluated_change;
 pub(crate) mod settled_records;
+pub(crate) mod late_records;
 mod packed;
 mod device_names;
 
@@ -21,6 +22,7 @@ use serde::{Deserialize, Serialize};
 use self::buffer::ReplayBuffer;
 use self::device::Devices;
 use self::evaluated_change::EvaluatedChange;
+use self::late_records::LateRecords;
 use self::profile::Profile;
 use self::settled_records::SettledRecords;
 use super::Spread;
@@ -57,6 +59,8 @@ pub(crate) struct User {
     pub next_repeat_at: LedgerTime,
     #[serde(skip)]
     pub participations: Participations,
+    #[serde(skip)]
+    pub late_records: LateRecords,
     /// The next due time, as stored in the shard's expiry index. Recomputed only when the user is processed.
     /// It must stay the last serialized field, see `ColdUser`.
     pub due: Option<LedgerTime>,
@@ -71,6 +75,11 @@ const DEVICE_BYTES: u64 = 128;
 impl User {
     /// Returns whether the user has no state and can be removed.
     pub fn is_empty(&self) -> bool {
+        self.has_only_late_records() && self.late_records.is_empty()
+    }
+
+    /// Returns whether evicting the late records would remove the user.
+    pub(crate) fn has_only_late_records(&self) -> bool {
         let has_nothing_open = self.buffer.is_empty() && self.spreads.is_empty() && self.devices.is_empty();
         has_nothing_open && self.window.is_none() && self.settled.is_empty() && self.profile.is_none() && self.participations.is_empty()
     }
@@ -82,6 +91,7 @@ impl User {
         let has_merged = |profile: &Profile| profile.merges.iter().any(|merge| !merge.is_forgotten());
         !has_data
             && self.participations.is_empty()
+            && self.late_records.is_empty()
             && self.window.is_none()
             && self.profile.as_deref().is_some_and(|profile| is_otherwise_empty(profile) && !has_merged(profile))
     }
@@ -93,10 +103,10 @@ impl User {
         let waits = self.profile.as_ref().is_some_and(|profile| !profile.listed.is_empty())
             || self.is_moving()
             || self.open_merges().next().is_some();
-        has_nothing_open && !waits && self.settled.len() <= RECORDS_MAX
+        has_nothing_open && !waits && self.settled.len() + self.late_records.len() <= RECORDS_MAX
     }
 
-    /// Returns the approximate memory use of the user when hot.
+    /// Returns the approximate memory use of the user when hot, without the late records.
     pub fn bytes(&self) -> u64 {
         let deliveries = self.buffer.len() as u64 * DELIVERY_BYTES + self.buffer.bytes() + self.buffer.data_bytes();
         let spreads = self.spreads.iter().map(|spread| DELIVERY_BYTES + spread.bytes()).sum::<u64>();
@@ -121,7 +131,7 @@ impl User {
             // A visitor stays marked for as long as there is other state that has to expire.
             let is_active = !self.devices.is_empty() || self.window.is_some() || !self.buffer.is_empty() || !self.spreads.is_empty();
             let has_history = !self.settled.is_empty() || !self.participations.is_empty() || !profile.groups.is_empty();
-            let needs_mark = is_active || has_history || !profile.listed.is_empty();
+            let needs_mark = is_active || has_history || !self.late_records.is_empty() || !profile.listed.is_empty();
             profile.targeting.take_if(|targeting| targeting.is_empty() && !(needs_mark && targeting.visited_at.is_some()));
         }
         self.profile.take_if(|profile| profile.is_empty());

@@ -48,7 +48,7 @@ pub(crate) struct Settled {
     /// `None` for a direct publish, or if the delivery settled before rule version 5.
     #[serde(default)]
     pub campaign_delivery: Option<CampaignDelivery>,
-    /// `None` for a test, a completion without data, or if the delivery settled before rule version 8.
+    /// `None` for a test, a completion without data, or if the delivery settled before rule version 8. From rule version 14, also for a direct publish that was never offered.
     #[serde(default)]
     pub data: Option<SettledData>,
     /// The campaign's variant. Invariant: `None` for a direct publish.
@@ -127,6 +127,15 @@ impl Times {
 }
 
 impl Settled {
+    pub(crate) fn key(&self) -> Key {
+        Key { id: self.id.clone(), window: self.window }
+    }
+
+    /// Returns whether both are records of the same delivery.
+    pub(crate) fn has_key_of(&self, other: &Settled) -> bool {
+        self.window == other.window && self.id == other.id && (self.scope == Scope::User || self.device == other.device)
+    }
+
     /// Returns whether `key`, sent by `device`, refers to this delivery.
     pub(crate) fn is_key(&self, key: &Key, device: &DeviceId) -> bool {
         let is_device = self.scope == Scope::User || self.device.as_ref() == Some(device);

@@ -144,6 +144,15 @@ impl SettledRecords {
         self.tidy(carry);
     }
 
+    /// Removes the selected records of an engagement ID.
+    pub(crate) fn remove_of(&mut self, id: &EngagementId, carry: Millis, is_removed: impl Fn(&Settled) -> bool) {
+        let (removed, others): (Vec<Settled>, Vec<Settled>) = self.of(id).partition(is_removed);
+        if !removed.is_empty() {
+            self.forget_all_of(id, carry);
+            others.iter().for_each(|other| self.insert(other, carry));
+        }
+    }
+
     /// Recomputes expiry times after deserialization or a change of the carry.
     pub(crate) fn recompute_due(&mut self, carry: Millis) {
         self.chunks.iter_mut().for_each(|chunk| chunk.recompute_due(carry));
