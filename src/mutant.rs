@@ -213,6 +213,16 @@ mutants! {
     NoGracePeriod,
     /// A delivery that has moved to an unattended device stays there.
     UnattendedStays,
+    /// An answer that a user gave before an edit is read against the edited question.
+    EditMovesAnswer,
+    /// A device that was offline replaces answers that it has not seen.
+    UnseenAnswerReplaced,
+    /// A campaign whose start has moved into the future stays on screen.
+    PostponedCampaignShown,
+    /// A follow-up forgets that a delivery was shown once it has ended.
+    EndLiftsExclusion,
+    /// The record of an unfinished delivery is not kept for late answers.
+    LateRecordDropped,
 }
 
 /// Environment variable that holds the name of the active mutant, or [`NONE`].

@@ -26,6 +26,7 @@ pub mod interfaces;
 pub mod telemetry {
     pub mod names {
         pub const OUTCOMES_TOTAL: &str = "engage_outcomes_total";
+        pub const LATE_RECORDS_EVICTED_TOTAL: &str = "engage_late_records_evicted_total";
         pub const OUTCOMES_EVICTED_TOTAL: &str = "engage_outcomes_evicted_total";
         pub const VISITOR_OUTCOMES_REDUCED_TOTAL: &str = "engage_visitor_outcomes_reduced_total";
         pub const LINK_REFUSED_TOTAL: &str = "engage_link_refused_total";

@@ -310,12 +310,12 @@ impl Api {
         self.one_campaign(self.request(Method::DELETE, &path(id))).await
     }
 
-    /// The same as [`Api::delete_campaign`]. To keep the results, use [`Api::stop_campaign`].
+    /// Like [`Api::stop_campaign`], without the state of the results.
     ///
     /// # Errors
     /// Returns [`ApiError`]. Codes include `not_found`.
     pub async fn end_campaign(&self, id: &str) -> Result<Campaign, ApiError> {
-        self.delete_campaign(id).await.map(|status| status.campaign)
+        self.stop_campaign(id).await.map(|status| status.campaign)
     }
 
     /// Returns one campaign: `GET /v1/campaigns/{id}`.

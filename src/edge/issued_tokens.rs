@@ -11,11 +11,10 @@ use jsonwebtoken::{Algorithm, EncodingKey, Header};
 use serde::Serialize;
 use sha2::Sha256;
 
+use crate::ledger::model::ids::SAMPLE_USER;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::time::Millis;
 use crate::protocol::token::{IssuedKind, Verifier, short_link};
-
-pub(crate) const SAMPLE_USER: &str = "engage-sample-user";
 const SAMPLE_LIFETIME: Millis = Millis(600_000);
 /// The longest time for which browsers keep a cookie.
 const VISITOR_LIFETIME: Millis = Millis(400 * 24 * 3_600_000);

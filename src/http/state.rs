@@ -6,13 +6,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use dashmap::DashSet;
 use tokio::sync::watch;
 
 use crate::edge::issued_tokens::{IssuedTokens, Keys};
 pub(crate) use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::owners::Owners;
 use crate::interfaces::{Read, ReadError};
-use crate::ledger::model::ids::UserId;
+use crate::ledger::model::ids::{ShardId, UserId};
+use crate::ledger::model::version::Version;
+use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::ledger::model::time::Millis;
 use crate::ledger::{Applied, Command};
 use crate::protocol::api::publish::Notice;
@@ -79,6 +82,8 @@ pub struct Api {
     pub(super) merges_anonymous: bool,
     pub(super) write_keys: WriteKeyReader,
     feeds_open: watch::Sender<bool>,
+    /// The shards that are known to have the newest rules. A shard never returns to older ones.
+    upgraded_shards: DashSet<ShardId>,
 }
 
 impl Api {
@@ -108,6 +113,7 @@ impl Api {
             merges_anonymous: parts.merges_anonymous,
             write_keys: WriteKeyReader::new(parts.header_timeout),
             feeds_open: watch::Sender::new(true),
+            upgraded_shards: DashSet::new(),
         }
     }
 
@@ -128,6 +134,18 @@ impl Api {
     /// [`Code::Unavailable`] on timeout.
     pub async fn call(&self, command: Command) -> Result<Applied, Problem> {
         self.users.call(command).await.map_err(|error| self.unavailable(error))
+    }
+
+    /// Returns a shard's rule version, which is an older one during an upgrade.
+    pub(super) async fn rules(&self, shard: ShardId) -> Result<Version, ReadError> {
+        if self.upgraded_shards.contains(&shard) {
+            return Ok(Version::NEWEST);
+        }
+        let TargetingReply::RuleVersion(version) = self.read.targeting(shard, &TargetingQuery::RuleVersion).await? else { return Err(ReadError) };
+        if version == Version::NEWEST {
+            self.upgraded_shards.insert(shard);
+        }
+        Ok(version)
     }
 
     /// Follows merges to the user's current ID.

@@ -1,6 +1,7 @@
-//! Checks that JSON which is forwarded verbatim can be read by any parser. Builds no value tree.
+//! Makes sure that any parser can read the JSON of clients. Builds no value tree.
 
 use serde::de::{DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
+use std::borrow::Cow;
 use std::fmt;
 
 /// Maximum nesting depth of client data. Common parsers stop at 128, and an offer adds two levels.
@@ -11,6 +12,27 @@ pub(crate) const DEPTH_MAX: u16 = 100;
 pub(crate) fn is_portable(text: &str) -> bool {
     let mut deserializer = serde_json::Deserializer::from_str(text);
     PortabilityCheck { levels_left: DEPTH_MAX }.deserialize(&mut deserializer).is_ok() && deserializer.end().is_ok()
+}
+
+/// Replaces each escaped half of a surrogate pair that lacks its other half with U+FFFD. JavaScript writes those when a
+/// text is cut in the middle of an emoji.
+pub(crate) fn well_formed(json: &str) -> Cow<'_, str> {
+    const ESCAPE_BYTES: usize = 6;
+    let unit_at = |start: usize| u16::from_str_radix(json.get(start..start + ESCAPE_BYTES)?.strip_prefix("\\u")?, 16).ok();
+    let mut repaired = Cow::Borrowed(json);
+    let mut next = 0;
+    for (start, _) in json.match_indices('\\') {
+        if start < next {
+            continue;
+        }
+        next = start + 2;
+        match (unit_at(start), unit_at(start + ESCAPE_BYTES)) {
+            (Some(0xd800..=0xdbff), Some(0xdc00..=0xdfff)) => next = start + 2 * ESCAPE_BYTES,
+            (Some(0xd800..=0xdfff), _) => repaired.to_mut().replace_range(start..start + ESCAPE_BYTES, "\\ufffd"),
+            _ => {}
+        }
+    }
+    repaired
 }
 
 #[derive(Clone, Copy)]
@@ -75,6 +97,14 @@ impl<'de> Visitor<'de> for PortabilityCheck {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_lone_surrogates_are_replaced() {
+        for text in [r#""\ud83d\ude00""#, r#""\\ud83d""#, r#""\u00e4\n""#, r#""\ä😀""#] {
+            assert_eq!(well_formed(text), text);
+        }
+        assert_eq!(well_formed(r#"["a\ud83d","\uDE00\ud83d\ud83d\ude00","\\\ud83d"]"#), r#"["a\ufffd","\ufffd\ufffd\ud83d\ude00","\\\ufffd"]"#);
+    }
 
     #[test]
     fn non_portable_json_is_rejected() {

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::kinds::Fault;
 use crate::ledger::campaign::CampaignSpec;
-use crate::ledger::personalize::{first_error, unlisted};
+use crate::ledger::personalize::{Unlisted, first_error, unlisted};
 use crate::ledger::targeting::attributes;
 
 /// Maximum length of the `personalize` list.
@@ -29,12 +29,14 @@ pub(crate) fn check(payload: &Value, names: &[String]) -> Vec<Fault> {
 pub(crate) fn warnings(spec: &CampaignSpec) -> Vec<Fault> {
     let variants = spec.options.variants.iter().enumerate();
     let variants = variants.filter_map(|(index, variant)| Some((format!("variants[{index}]"), variant.payload.as_ref()?)));
+    let with_fallback = spec.unlisted_names();
     let (mut faults, mut reported) = (Vec::new(), BTreeSet::new());
     for (path, payload) in std::iter::once(("engagement".to_owned(), &spec.engagement.payload)).chain(variants) {
-        for (field, name) in unlisted(&String::from_utf8_lossy(&payload.0), &spec.options.personalize) {
+        for Unlisted { field, name, .. } in unlisted(&String::from_utf8_lossy(&payload.0), &spec.options.personalize) {
             if faults.len() < NAMES_MAX && is_name(&name) && reported.insert(name.clone()) {
+                let effect = if with_fallback.contains(&name) { "every user gets its fallback" } else { "it is sent with its braces" };
                 let must = format!(
-                    "has the placeholder `{name}`, which `personalize` does not list, so it is sent with its braces; hint: check the spelling, or list it"
+                    "has the placeholder `{name}`, which `personalize` does not list, so {effect}; hint: check the spelling, or list it"
                 );
                 faults.push(Fault { field: format!("{path}.{field}"), must });
             }

@@ -17,6 +17,7 @@ const COMMANDS_BUCKETS: [f64; 10] = [1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0, 128.0
 /// Counters without labels.
 const WITHOUT_LABELS: &[&str] = &[
     names::LOG_LINES_DROPPED_TOTAL,
+    names::LATE_RECORDS_EVICTED_TOTAL,
     names::OUTCOMES_EVICTED_TOTAL,
     names::VISITOR_OUTCOMES_REDUCED_TOTAL,
     names::WEBHOOK_OUTCOMES_TOTAL,

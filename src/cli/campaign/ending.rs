@@ -8,9 +8,18 @@ use crate::client::CampaignStatus;
 
 #[derive(Debug, Args)]
 pub(super) struct End {
-    /// Keep the results until the campaign is deleted; its ID cannot be reused until then
-    #[arg(long)]
+    /// Has no effect, because the results are always kept
+    #[arg(long, hide = true)]
     keep_results: bool,
+    /// Has no effect, because nothing is deleted
+    #[arg(long, short, hide = true)]
+    yes: bool,
+    #[command(flatten)]
+    campaign: CampaignArgs,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Delete {
     /// Do not ask for confirmation before deleting a campaign that has responses
     #[arg(long, short)]
     yes: bool,
@@ -30,23 +39,28 @@ pub(super) struct Archive {
 impl End {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         let (api, CampaignArgs { id, options }) = (self.campaign.api()?, &self.campaign);
-        if self.keep_results {
-            return options.show(&api.stop_campaign(id).await?);
-        }
+        options.show(&api.stop_campaign(id).await?)
+    }
+}
+
+impl Delete {
+    pub(super) async fn run(&self) -> anyhow::Result<()> {
+        let (api, CampaignArgs { id, options }) = (self.campaign.api()?, &self.campaign);
         if !self.yes && confirmation::is_interactive() {
             let status = api.campaign_status(id).await?;
             if status.deleted_at.is_none() && may_have_responses(&status) {
                 let responses = status.responses.map_or_else(|| "responses".to_owned(), |count| output::count(count, "response"));
                 output::note(format_args!(
-                    "This deletes campaign {} and its {responses}. To end it and keep them, pass --keep-results.",
+                    "This deletes campaign {} and its {responses}. To keep them, use `engage campaign end` instead.",
                     escape::line(id)
                 ));
                 confirmation::ask()?;
             }
         }
-        // Scripts rely on `end` to free the ID for the next `put`.
         let status = api.delete_campaign(id).await?;
-        warn_of_deletion(&status);
+        if may_have_responses(&status) {
+            warn_of_deletion(&status);
+        }
         options.show(&status)
     }
 }
@@ -69,25 +83,14 @@ impl Archive {
     }
 }
 
-impl CampaignArgs {
-    pub(super) async fn delete(&self) -> anyhow::Result<()> {
-        let status = self.api()?.delete_campaign(&self.id).await?;
-        if may_have_responses(&status) {
-            warn_of_deletion(&status);
-        }
-        self.options.show(&status)
-    }
-}
-
 /// Uses the totals if the node does not report the number of responses.
 fn may_have_responses(status: &CampaignStatus) -> bool {
     status.responses.map_or(status.campaign.totals.shown > 0, |count| count > 0)
 }
 
 fn warn_of_deletion(status: &CampaignStatus) {
-    let export = may_have_responses(status).then(|| format!("save them with `engage campaign responses {} --csv`; ", status.campaign.id));
     output::warnings(&[format!(
-        "the campaign is deleted, and its results will be removed after outcomes.keep or when its ID is reused; hint: {}`end --keep-results` and `archive` end a campaign without deleting it",
-        export.unwrap_or_default()
+        "the campaign is deleted, and its results will be removed after outcomes.keep or when its ID is reused; hint: save them with `engage campaign responses {} --csv`",
+        status.campaign.id
     )]);
 }

@@ -25,7 +25,7 @@ use serde_json::value::RawValue;
 use self::add::Add;
 use self::delete_response::DeleteResponse;
 use self::display::{rows, sentences, storage_warning};
-use self::ending::{Archive, End};
+use self::ending::{Archive, Delete, End};
 use self::experiment::Winner;
 use self::finished::Finished;
 use self::history::Definition;
@@ -76,12 +76,12 @@ enum CampaignVerb {
     Pause(CampaignArgs),
     /// Resume a paused campaign
     Resume(CampaignArgs),
-    /// End a campaign and withdraw it from all devices; without --keep-results, this also deletes it
+    /// End a campaign, withdraw it from all devices, and keep its results
     End(End),
     /// End a campaign permanently, keep its results, and free the memory that it uses per user
     Archive(Archive),
     /// Delete a campaign and withdraw it from all devices; its results are removed after outcomes.keep
-    Delete(CampaignArgs),
+    Delete(Delete),
     /// Print survey answers, one line per user
     Answers(Download),
     /// Print the responses of all rounds, one per line
@@ -147,7 +147,7 @@ impl Campaigns {
             }
             CampaignVerb::End(end) => end.run().await,
             CampaignVerb::Archive(archive) => archive.run().await,
-            CampaignVerb::Delete(one) => one.delete().await,
+            CampaignVerb::Delete(one) => one.run().await,
             CampaignVerb::Definition(definition) => definition.run().await,
             CampaignVerb::Revisions(one) => one.revisions().await,
             CampaignVerb::Export(directory) => directory.export().await,

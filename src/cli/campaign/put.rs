@@ -1,5 +1,6 @@
 //! `engage campaign put`: builds a campaign from options or reads it from a file.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::Args;
@@ -8,12 +9,13 @@ use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Map, Value, json};
 
 use super::experiment::{ExperimentBody, ExperimentOptions};
+use super::sync::if_found;
 use super::targeting::{Targeting, TargetingBody};
 use super::{OutputOptions, read_json};
 use crate::cli::input::{self, DateAs};
 use crate::cli::target::Permission;
 use crate::cli::{output, value_parsers};
-use crate::client::{PutCondition, SaveOptions};
+use crate::client::{Api, PutCondition, SaveOptions};
 
 #[derive(Debug, Args)]
 pub(super) struct Put {
@@ -33,7 +35,7 @@ pub(super) struct Put {
     /// Name to display in lists and in the console
     #[arg(long, allow_hyphen_values = true, value_parser = value_parsers::text)]
     name: Option<String>,
-    /// Save the campaign without offering it; `engage campaign launch`, or a `put` without --draft, launches it
+    /// Save the campaign without offering it; it stays a draft until `engage campaign launch`
     #[arg(long)]
     draft: bool,
     #[command(flatten)]
@@ -132,7 +134,10 @@ struct CampaignBody<'a> {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     personalize: Vec<String>,
     starts_at: Option<u64>,
+    // A `null` would remove the limit, and restart a campaign that has reached it.
+    #[serde(skip_serializing_if = "Option::is_none")]
     ends_at: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     stop_after: Option<Value>,
     again: bool,
 }
@@ -151,14 +156,36 @@ struct Engagement<'a> {
 
 impl Put {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
-        let body = self.body()?;
+        let mut body = self.body()?;
+        let api = self.options.target.api(Permission::ManageCampaigns)?;
+        let draft = self.as_draft(&api, &body).await?;
+        let stays_draft = draft.is_some();
+        body = draft.unwrap_or(body);
         let condition = if self.create_only { Some(PutCondition::Missing) } else { self.if_match.clone().map(PutCondition::Unchanged) };
         let options = SaveOptions { condition: condition.unwrap_or_default(), dry_run: self.dry_run };
-        self.options.show(&self.options.target.api(Permission::ManageCampaigns)?.save_campaign(&self.id, &body, &options).await?)?;
+        self.options.show(&api.save_campaign(&self.id, &body, &options).await?)?;
+        if stays_draft {
+            output::note(format_args!("the campaign is still a draft; hint: `engage campaign launch` launches it"));
+        }
         if self.dry_run {
             output::note(format_args!("dry run: nothing was changed"));
         }
         Ok(())
+    }
+
+    /// Returns the body with `draft` set, if it does not have that field and the stored campaign is a draft.
+    async fn as_draft(&self, api: &Api, body: &RawValue) -> anyhow::Result<Option<Box<RawValue>>> {
+        // The node reports a body that is not an object.
+        let Ok(mut fields) = serde_json::from_str::<BTreeMap<String, &RawValue>>(body.get()) else { return Ok(None) };
+        if fields.contains_key("draft") {
+            return Ok(None);
+        }
+        let stored = if_found(api.campaign(&self.id).await)?;
+        if stored.is_none_or(|stored| stored.state != "draft") {
+            return Ok(None);
+        }
+        fields.insert("draft".to_owned(), RawValue::TRUE);
+        Ok(Some(to_raw_value(&fields)?))
     }
 
     fn body(&self) -> anyhow::Result<Box<RawValue>> {

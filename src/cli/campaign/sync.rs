@@ -185,6 +185,6 @@ impl Step {
     }
 }
 
-fn if_found<T>(result: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
+pub(super) fn if_found<T>(result: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
     result.map(Some).or_else(|error| if error.status() == Some(404) { Ok(None) } else { Err(error) })
 }

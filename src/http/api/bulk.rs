@@ -85,7 +85,7 @@ struct RepeatedPayloads {
 
 impl RepeatedPayloads {
     fn add(&mut self, item: &Item) {
-        let Ok((_, Publish::Standard(engagement, _))) = &item.publish else { return };
+        let Ok((_, Publish::Standard(engagement, ..))) = &item.publish else { return };
         if self.previous.as_ref() == Some(&engagement.payload) {
             self.bytes += engagement.payload.0.len();
         } else {
@@ -111,7 +111,7 @@ async fn publish_round(publisher: &Publisher<'_>, items: impl Iterator<Item = It
     let mut by_shard: BTreeMap<ShardId, (Vec<(usize, Admitted)>, usize)> = BTreeMap::new();
     for (index, item) in items.take(IN_FLIGHT_MAX).enumerate() {
         names.push((item.user, item.id));
-        match publisher.admit(item.publish) {
+        match publisher.admit(item.publish).await {
             Ok(admitted) => {
                 let (own, bytes) = by_shard.entry(publisher.api.read.shard_of(&admitted.user)).or_default();
                 *bytes += content_bytes(&admitted.publish);
@@ -129,7 +129,7 @@ async fn publish_round(publisher: &Publisher<'_>, items: impl Iterator<Item = It
 }
 
 fn content_bytes(publish: &Publish) -> usize {
-    let Publish::Standard(engagement, _) = publish else { return 0 };
+    let Publish::Standard(engagement, ..) = publish else { return 0 };
     engagement.payload.0.len() + engagement.show_on.as_ref().map_or(0, |show_on| show_on.text().len())
 }
 

@@ -5,6 +5,7 @@
 
 pub(crate) mod publish;
 mod publish_warnings;
+mod publish_conflicts;
 pub(crate) mod bulk;
 pub(super) mod merge;
 pub(crate) mod users;

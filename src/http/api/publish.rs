@@ -8,8 +8,10 @@ use metrics::{counter, histogram};
 use std::sync::Arc;
 use std::time::Instant;
 
+use super::publish_conflicts::{self, Resolution};
 use super::publish_warnings;
 use super::responses::Published;
+use crate::protocol::api::flow::RequestedFlow;
 use crate::http::middleware::auth::Caller;
 use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
@@ -24,7 +26,7 @@ use crate::ledger::model::reply::{ExceededLimit, PublishReply, Reply, State};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::{Applied, Command};
 use crate::protocol::api::fields::BodyError;
-use crate::protocol::api::publish::{Notice, Publish, WINDOW, equivalent_form};
+use crate::protocol::api::publish::{Notice, Publish, WINDOW};
 use crate::protocol::code::Code;
 use crate::protocol::duration::{self, DAY};
 use crate::telemetry::names::{PUBLISH_SECONDS, PUBLISHES_TOTAL};
@@ -101,27 +103,27 @@ impl Publisher<'_> {
     /// Publishes one parsed item and records its metrics.
     pub async fn publish(&self, read: Result<(UserId, Publish), BodyError>) -> Result<Published, Problem> {
         let started = clock::monotonic();
-        let admitted = self.admit(read)?;
+        let admitted = self.admit(read).await?;
         let committed = OptionFuture::from(self.command_for(&admitted).map(|command| self.api.users.call(command))).await;
         self.finish(admitted, committed, started).await
     }
 
     /// Checks an item, and counts it against the caller's rate limit.
-    pub(super) fn admit(&self, read: Result<(UserId, Publish), BodyError>) -> Result<Admitted, Problem> {
-        let check = || {
+    pub(super) async fn admit(&self, read: Result<(UserId, Publish), BodyError>) -> Result<Admitted, Problem> {
+        let check = async {
             let (user, publish) = read?;
             self.api.limits.publish(self.caller)?;
-            if let Publish::Standard(engagement, _) = &publish {
-                check_offerable(self.api, engagement).map_err(|problem| self.mark_dry_run(problem))?;
+            if let Publish::Standard(engagement, ..) = &publish {
+                check_offerable(self.api, &user, engagement).await.map_err(|problem| self.mark_dry_run(problem))?;
             }
             Ok(Admitted { user, publish })
         };
-        check().inspect_err(|problem: &Problem| self.count(problem.code().name()))
+        check.await.inspect_err(|problem: &Problem| self.count(problem.code().name()))
     }
 
     /// Returns the command to commit. A notice and a dry run have none.
     pub(super) fn command_for(&self, Admitted { user, publish }: &Admitted) -> Option<Command> {
-        let (Publish::Standard(engagement, _), Run::Real) = (publish, self.run) else { return None };
+        let (Publish::Standard(engagement, ..), Run::Real) = (publish, self.run) else { return None };
         Some(Command::Publish { user: user.clone(), engagement: Arc::clone(engagement) })
     }
 
@@ -135,7 +137,7 @@ impl Publisher<'_> {
         let faults = publish.take_warnings();
         let published = match (self.run, publish) {
             (Run::Dry, publish) => self.dry_run(user, publish).await.map_err(|problem| self.mark_dry_run(problem)),
-            (Run::Real, Publish::Standard(engagement, _)) => self.respond(user, &engagement, committed).await,
+            (Run::Real, Publish::Standard(engagement, flow, _)) => self.respond(user, &engagement, flow, committed).await,
             (Run::Real, Publish::FireAndForget(notice)) => self.api.notice(&user, &notice).await.map(sent),
         };
         let published = published.inspect_err(|problem| self.count(problem.code().name()))?;
@@ -151,16 +153,21 @@ impl Publisher<'_> {
         &self,
         user: UserId,
         engagement: &Engagement,
+        flow: RequestedFlow,
         committed: Option<Result<Applied, CallError>>,
     ) -> Result<Published, Problem> {
-        let Some(Applied { reply: Reply::Publish(reply), .. }) = committed.transpose().map_err(|error| self.api.unavailable(error))? else {
-            return Err(Problem::new(Code::Internal, "unexpected ledger reply to a publish"));
-        };
-        let reply = self.resolve_equivalent(&user, engagement, reply).await;
+        let reply = self.resolve_conflict(&user, engagement, flow, self.reply_of(committed)?).await?;
         if let Some(span) = &self.span {
             span.published(&user, &engagement.id, &reply);
         }
         self.to_response_with_warnings(user, engagement, reply).await
+    }
+
+    fn reply_of(&self, committed: Option<Result<Applied, CallError>>) -> Result<PublishReply, Problem> {
+        match committed.transpose().map_err(|error| self.api.unavailable(error))? {
+            Some(Applied { reply: Reply::Publish(reply), .. }) => Ok(reply),
+            _ => Err(Problem::new(Code::Internal, "unexpected ledger reply to a publish")),
+        }
     }
 
     async fn to_response_with_warnings(&self, user: UserId, engagement: &Engagement, reply: PublishReply) -> Result<Published, Problem> {
@@ -181,9 +188,9 @@ impl Publisher<'_> {
     /// Performs a dry run: gets the ledger's reply without changing any state.
     async fn dry_run(&self, user: UserId, publish: Publish) -> Result<Published, Problem> {
         let published = match publish {
-            Publish::Standard(engagement, _) => {
+            Publish::Standard(engagement, flow, _) => {
                 let reply = self.api.read.try_publish(&self.api.now_known_as(&user).await?, &engagement).await?;
-                let reply = self.resolve_equivalent(&user, &engagement, reply).await;
+                let reply = self.resolve_conflict(&user, &engagement, flow, reply).await?;
                 let is_queued = matches!(reply, PublishReply::Queued { .. });
                 let published = self.to_response_with_warnings(user, &engagement, reply).await?;
                 // A window that has not opened yet has no ID.
@@ -200,15 +207,15 @@ impl Publisher<'_> {
         Ok(Published { dry_run: Some(true), ..published })
     }
 
-    /// Turns a conflict into a duplicate if the only difference is `not_before: 0` versus no `not_before`. Both mean
-    /// "immediately" but have different fingerprints. If the ledger cannot be read, the original reply is kept.
-    async fn resolve_equivalent(&self, user: &UserId, engagement: &Engagement, reply: PublishReply) -> PublishReply {
-        let PublishReply::Different { .. } = reply else { return reply };
-        let Some(other) = equivalent_form(engagement).map(Arc::new) else { return reply };
-        let Ok(current_id) = self.api.now_known_as(user).await else { return reply };
-        match self.api.read.try_publish(&current_id, &other).await {
-            Ok(duplicate @ PublishReply::Duplicate { .. }) => duplicate,
-            _ => reply,
+    /// Returns the final reply to a publish. That differs from `reply` only after a conflict.
+    async fn resolve_conflict(&self, user: &UserId, engagement: &Engagement, flow: RequestedFlow, reply: PublishReply) -> Result<PublishReply, Problem> {
+        let PublishReply::Different { .. } = reply else { return Ok(reply) };
+        match publish_conflicts::resolve(self.api, user, engagement, flow).await? {
+            Resolution::Revision(engagement, _) if self.run == Run::Real => {
+                self.reply_of(Some(self.api.users.call(Command::Publish { user: user.clone(), engagement }).await))
+            }
+            Resolution::Duplicate(reply) | Resolution::Revision(_, reply) => Ok(reply),
+            Resolution::Different => Ok(reply),
         }
     }
 
@@ -294,7 +301,7 @@ fn full(user: &UserId, bound: ExceededLimit) -> Problem {
 }
 
 /// Rejects an engagement that would expire before its `not_before` time.
-fn check_offerable(api: &Api, engagement: &Engagement) -> Result<(), Problem> {
+async fn check_offerable(api: &Api, user: &UserId, engagement: &Engagement) -> Result<(), Problem> {
     let now = LedgerTime(clock::cluster_ms());
     // An engagement that is already due can be offered immediately.
     let Some(not_before) = engagement.not_before.filter(|not_before| *not_before > now) else { return Ok(()) };
@@ -302,20 +309,20 @@ fn check_offerable(api: &Api, engagement: &Engagement) -> Result<(), Problem> {
     if now.plus(most) <= not_before {
         let most = duration::format(most);
         return Err(late(&format!(
-            "is too far in the future: a `window` starts at the publish and cannot be longer than {most}; hint: publish it later"
+            "is more than {most} in the future; hint: publish it later"
         )));
     }
     if engagement.ttl.is_some_and(|ttl| now.plus(ttl) <= not_before) {
         return Err(late("is after the end of the `ttl`; hint: the `ttl` starts at the publish, so increase or remove it"));
     }
     let ends_at = now.plus(engagement.window.unwrap_or(api.window_length));
-    if ends_at > not_before {
+    if ends_at > not_before || engagement.window.is_none() && api.rules(api.read.shard_of(user)).await?.lifetime_starts_at_not_before() {
         return Ok(());
     }
     // Suggest a window that leaves at least one day after `not_before`.
     let window = Millis((not_before.since(now).0 / DAY + 2) * DAY).min(most);
     Err(late(&format!(
-        "is after the end of the window ({}); hint: the window starts at the publish, so set a longer `window`, like \"{}\"",
+        "is after the end of the window ({}); hint: a `window` starts at the publish, so set a longer `window`, like \"{}\"",
         ends_at.0,
         duration::format(window)
     )))

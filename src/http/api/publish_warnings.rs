@@ -31,7 +31,9 @@ const REVISE_HINT: &str = "use a new ID, and set {\"settle_on\":\"completed\"} i
 /// Returns the warnings for a publish that got `reply`.
 pub(super) async fn for_reply(api: &Api, user: &UserId, engagement: &Engagement, reply: &PublishReply) -> Vec<String> {
     match *reply {
-        PublishReply::Queued { closes_at, .. } => short_schedule(engagement, now(), closes_at).into_iter().collect(),
+        PublishReply::Queued { closes_at, .. } => {
+            short_schedule(engagement, now(), closes_at).into_iter().chain(long_ttl(engagement, now(), closes_at)).collect()
+        }
         PublishReply::Duplicate { state: State::Withdrawn, .. } => vec![WITHDRAWN.to_owned()],
         PublishReply::Duplicate { state, .. } => ignored_revision(api, user, engagement, state).await.into_iter().collect(),
         PublishReply::Updated { state, .. } => {
@@ -63,6 +65,13 @@ fn short_schedule(engagement: &Engagement, now: LedgerTime, closes_at: LedgerTim
          so POST …/reset and publish again with a longer one",
         duration::format(rounded(time_left))
     ))
+}
+
+/// Warns if the `ttl` of a scheduled delivery outlasts its default window. The parser checks all other deliveries.
+fn long_ttl(engagement: &Engagement, now: LedgerTime, closes_at: LedgerTime) -> Option<String> {
+    let is_scheduled = engagement.window.is_none() && engagement.not_before.is_some_and(|not_before| not_before.0 > 0);
+    let ttl = engagement.ttl.filter(|ttl| is_scheduled && *ttl > rounded(closes_at.since(now)))?;
+    Some(format!("`ttl` outlasts the default window (`window.length`); hint: also set {{\"window\":\"{}\"}}", duration::format(ttl)))
 }
 
 /// Rounds to the nearest minute, or to the nearest second below a minute.

@@ -7,7 +7,7 @@ use utoipa::ToSchema;
 
 use super::webhooks::NewSecret;
 use crate::config::Secret;
-use crate::edge::issued_tokens::SAMPLE_USER;
+use crate::ledger::model::ids::SAMPLE_USER;
 use crate::http::problem::Problem;
 use crate::http::state::Api;
 use crate::util::clock;

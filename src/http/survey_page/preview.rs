@@ -13,7 +13,6 @@ use crate::http::problem::Problem;
 use crate::http::request::input::Query;
 use crate::http::state::Api;
 use crate::ledger::campaign::Campaign;
-use crate::ledger::model::effect::PersonalValues;
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::personalize;
 use crate::ledger::reads::link::LinkQuery;
@@ -126,7 +125,7 @@ fn first_screen(campaign: &Campaign) -> Option<Map<String, Value>> {
     if !has_variants && !is_survey(campaign) {
         return None;
     }
-    let no_values = PersonalValues(spec.options.personalize.iter().map(|name| (name.clone(), None)).collect());
+    let no_values = spec.fallback_values();
     let mut survey: Map<String, Value> =
         serde_json::from_slice(&personalize::fill(&spec.engagement.payload, &no_values).0).unwrap_or_default();
     let mut question = survey.get("questions").and_then(|questions| questions.get(0)?.as_object()).filter(|_| !has_variants).cloned();

@@ -28,6 +28,7 @@ use self::registry::Moment;
 use self::revisions::Edit;
 use super::model::engagement::{BUILT_IN_KINDS, SettleOn};
 use super::personalize;
+use super::model::effect::PersonalValues;
 use super::model::{Engagement, EngagementId, LedgerTime, Payload, VariantId, Version};
 use super::targeting::condition::Condition;
 use super::targeting::device::web_only;
@@ -95,6 +96,12 @@ impl CampaignSpec {
         let unlisted = texts.filter(is_built_in).flat_map(|json| personalize::unlisted(json, &self.options.personalize));
         let names: BTreeSet<String> = unlisted.filter(|placeholder| placeholder.has_fallback).map(|placeholder| placeholder.name).collect();
         names.into_iter().take(UNLISTED_NAMES_MAX).collect()
+    }
+
+    /// Returns the values that give each placeholder its fallback.
+    pub(crate) fn fallback_values(&self) -> PersonalValues {
+        let names = self.options.personalize.iter().cloned().chain(self.unlisted_names());
+        PersonalValues(names.map(|name| (name, None)).collect())
     }
 
     /// Returns whether two specs are equivalent apart from `again`, comparing engagements by fingerprint.

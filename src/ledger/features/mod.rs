@@ -13,6 +13,7 @@
 //! | Which items are ticked, and which stops of a tour had no target? | `checklists`, `missing_targets` |
 //! | Which variant does the user get, and what can a follow-up test? | `experiments`, `follow_up`, `participation` |
 //! | Which answers are stored, and which response counts? | `recording`, `event_values`, `unfinished` |
+//! | What may change a survey's stored answers? | `survey_answers` |
 //! | How are the answers of one response found and deleted? | `moves`, `deletion` |
 //! | How do attributes change, and when does an event trigger a campaign? | `targeting`, `writes`, `triggers` |
 //! | How is a campaign shown as a test? | `test_delivery`, `picker` |

@@ -6,9 +6,8 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
-use crate::ledger::model::engagement::CHECKLIST_KIND;
+use crate::ledger::model::engagement::BUILT_IN_KINDS;
 
-const BUILT_IN_KINDS: [&str; 6] = ["banner", "toast", "modal", "survey", "tour", CHECKLIST_KIND];
 const TEXT_FIELDS: [&str; 7] = ["title", "text", "thanks", "low", "high", "button", "alt"];
 const LINK_SUFFIXES: [&str; 4] = ["href", "url", "link", "src"];
 

@@ -47,7 +47,7 @@ impl User {
         let awaiting: Vec<Settled> = self.settled.iter().filter(|record| may_go(record) && record.awaits_late_answer(context)).collect();
         remove(self);
         for record in awaiting {
-            if !self.settled.of(&record.id).any(|kept| kept.has_key_of(&record)) {
+            if !self.settled.of(&record.id).any(|kept| kept.has_key_of(&record)) && !mutant!(LateRecordDropped) {
                 // No publish is compared with it, so its fingerprint can go.
                 let device = record.device.filter(|_| record.scope == Scope::Device || record.state.is_done());
                 self.late_records.put(&Settled { fingerprint: REVISED, device, ..record });

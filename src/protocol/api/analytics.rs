@@ -7,6 +7,7 @@
 //! Flattened properties and traits can take 25 times the size of their JSON. A [`Batch`] therefore keeps the JSON, and
 //! only the message that is being processed is flattened.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -24,7 +25,7 @@ use crate::ledger::model::ids::{EventId, EventName, UserId};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::targeting::attributes::{AttributePatch, Attributes};
 use crate::ledger::targeting::trigger::Event;
-use crate::protocol::integers;
+use crate::protocol::{integers, json};
 
 /// Limit on the errors that are reported individually.
 const ERRORS_MAX: usize = 100;
@@ -501,7 +502,10 @@ fn read_map(field: &'static str, raw: Option<&RawValue>) -> Result<Map<String, V
         Some(raw) if raw.get().len() > PROPERTIES_MAX_BYTES => {
             Err(Invalid::new(field, format_args!("is larger than {PROPERTIES_MAX_BYTES} bytes")))
         }
-        Some(raw) => read_object(field, raw),
+        Some(raw) => match json::well_formed(raw.get()) {
+            Cow::Borrowed(_) => read_object(field, raw),
+            Cow::Owned(repaired) => read_object(field, &RawValue::from_string(repaired).expect("only escapes were replaced")),
+        },
     }
 }
 

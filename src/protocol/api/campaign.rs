@@ -172,6 +172,11 @@ pub(crate) fn inherit_tuning(body: &[u8], spec: &mut CampaignSpec, stored: &Camp
     }
 }
 
+/// Returns whether the body has this field, even as `null`.
+pub(crate) fn has_field(body: &[u8], name: &str) -> bool {
+    Fields::read(body, FIELDS).is_ok_and(|fields| fields.raw(name).is_some())
+}
+
 const AUDIENCES: &str = r#"must be "everyone", "listed", {"tags":{"plan":["pro","team"]}} or {"match":{"seats":{"$gt":5}}}"#;
 
 /// Parses `starts_at`. As in `not_before`, 0 means immediately.

@@ -6,6 +6,7 @@
 
 pub(crate) mod fields;
 pub(crate) mod fingerprint;
+pub mod flow;
 pub(crate) mod publish;
 pub(crate) mod bulk;
 pub(crate) mod campaign;

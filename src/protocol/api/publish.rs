@@ -1,5 +1,6 @@
 //! Parses a single publish, `{"id", "payload", "steps", …}`, into ledger types. Field limits are checked only here.
 
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
@@ -20,6 +21,7 @@ use crate::protocol::kinds::{self, Fault};
 
 use super::fields::{BodyError, Fields};
 use super::fingerprint::fingerprint;
+use super::flow::{Flow, RequestedFlow};
 use super::targeting::condition_field;
 
 /// The fields of one item in a batch publish.
@@ -76,7 +78,7 @@ pub(super) const NOT_BEFORE_LEAST: i64 = 978_307_200_000;
 pub enum Publish {
     /// `mode: "standard"`, recorded in the ledger. The engagement is shared, so a batch publish has one copy of the
     /// payload. Payload problems are only warnings, because the app may render the payload itself.
-    Standard(Arc<Engagement>, Vec<Fault>),
+    Standard(Arc<Engagement>, RequestedFlow, Vec<Fault>),
     /// `mode: "fire_and_forget"`, sent once to connected devices.
     FireAndForget(Notice),
 }
@@ -116,7 +118,7 @@ impl Publish {
         } else {
             let id = fields.id("id", EngagementId::parse)?;
             let (engagement, warnings) = engagement_of(fields, id, Purpose::Publish { window_length }, link_schemes)?;
-            Ok(Publish::Standard(Arc::new(engagement), warnings))
+            Ok(Publish::Standard(Arc::new(engagement), RequestedFlow::read(fields)?, warnings))
         }
     }
 
@@ -124,14 +126,14 @@ impl Publish {
     #[must_use]
     pub fn id(&self) -> &EngagementId {
         match self {
-            Publish::Standard(engagement, _) => &engagement.id,
+            Publish::Standard(engagement, ..) => &engagement.id,
             Publish::FireAndForget(notice) => &notice.id,
         }
     }
 
     /// Prefixes the warnings' field paths with `path`, for a publish nested in a larger body.
     pub(super) fn under(mut self, path: impl Fn() -> String) -> Publish {
-        if let Publish::Standard(_, warnings) = &mut self {
+        if let Publish::Standard(.., warnings) = &mut self {
             warnings.iter_mut().for_each(|fault| fault.field = format!("{}.{}", path(), fault.field));
         }
         self
@@ -148,7 +150,7 @@ impl Publish {
     /// Removes and returns the warnings.
     pub(crate) fn take_warnings(&mut self) -> Vec<Fault> {
         match self {
-            Publish::Standard(_, warnings) => std::mem::take(warnings),
+            Publish::Standard(.., warnings) => std::mem::take(warnings),
             Publish::FireAndForget(_) => Vec::new(),
         }
     }
@@ -175,19 +177,20 @@ pub(super) fn engagement_of(
         Purpose::Publish { .. } => payload(fields.raw("payload"))?,
         Purpose::Campaign => campaign_payload(fields.raw("payload"))?,
     };
-    let steps = fields.integer("steps", STEPS)?.map(|steps| u8::try_from(steps).expect("STEPS fits"));
-    let settle_on = fields.word("settle_on", &[("shown", SettleOn::Shown), ("completed", SettleOn::Completed)])?;
+    let requested = RequestedFlow::read(fields)?;
+    let revision = fields.integer("revision", REVISION)?.map_or(0, i64::cast_unsigned);
     let kind = kinds::read(&meaning, link_schemes);
     let view = kind.as_ref().and_then(|read| read.as_ref().ok()).copied();
-    let derived = view.filter(|_| purpose == Purpose::Campaign);
-    let steps = steps.or(derived.map(|view| view.steps)).unwrap_or(1);
-    let settle_on = settle_on.unwrap_or(default_settle_on(derived, steps));
-    let misfits = |view| derived.map_or(view, |view| view.in_campaign(steps)).misfits(steps, settle_on);
+    let Flow { steps, settle_on } = match purpose {
+        Purpose::Publish { .. } => requested.of_publish(view, revision),
+        Purpose::Campaign => requested.of_campaign(view),
+    };
+    let misfits = |view: kinds::BuiltInView| if purpose == Purpose::Campaign { view.in_campaign(steps) } else { view }.misfits(steps, settle_on);
     let mut warnings = kind.map_or(Vec::new(), |read| read.map_or_else(|faults| faults, misfits));
     if let (Purpose::Campaign, Some(Fault { field, must })) = (purpose, warnings.first()) {
         return Err(BodyError::bad(field, must));
     }
-    warnings.extend(view.and_then(|view| view.loss(settle_on)));
+    warnings.extend(view.and_then(|view| view.loss(requested.settle_on?)));
     warnings.extend(kinds::misspelt(&meaning));
     if view.is_some() {
         warnings.extend(kinds::unmatchable(&meaning));
@@ -222,7 +225,7 @@ pub(super) fn engagement_of(
         max_offers: fields.integer("max_offers", MAX_OFFERS)?.map_or(0, |count| u32::try_from(count).expect("MAX_OFFERS fits")),
         snooze: fields.duration("snooze", WAIT)?,
         is_forever,
-        revision: fields.integer("revision", REVISION)?.map_or(0, i64::cast_unsigned),
+        revision,
         group: group.transpose()?,
         spacing,
         unseen_after,
@@ -232,46 +235,63 @@ pub(super) fn engagement_of(
             .transpose()?,
         ..Engagement::new(id, payload)
     };
-    engagement.fingerprint = fingerprint(&engagement, &meaning);
+    engagement.fingerprint = match purpose {
+        Purpose::Publish { .. } => publish_fingerprint(&engagement, requested, &meaning),
+        Purpose::Campaign => fingerprint(&engagement, &meaning),
+    };
     warnings.extend(too_long(&engagement, purpose));
     Ok((engagement, warnings))
 }
 
-fn default_settle_on(view: Option<kinds::BuiltInView>, steps: u8) -> SettleOn {
-    view.map_or(if steps == 1 { SettleOn::Shown } else { SettleOn::Completed }, |view| view.settle_on)
+/// The fingerprint of a direct publish leaves out what its flow takes from the payload. Stored fingerprints were computed
+/// that way, and a retry has to match them.
+fn publish_fingerprint(engagement: &Engagement, requested: RequestedFlow, payload: &Value) -> u64 {
+    fingerprint(&requested.without_view().apply_to(engagement), payload)
 }
 
 /// Returns the `steps` and `settle_on` that a campaign with this engagement gets if it omits them. Returns `None` if the
 /// payload is valid only with the configured link schemes, or not at all.
 pub(crate) fn campaign_defaults(engagement: &Engagement) -> Option<(u8, SettleOn)> {
     let view = kinds::read(&serde_json::from_slice(&engagement.payload.0).ok()?, &[]).transpose().ok()?;
-    Some((view.map_or(1, |view| view.steps), default_settle_on(view, engagement.steps)))
+    let with_steps = |steps| RequestedFlow { steps, settle_on: None }.of_campaign(view);
+    Some((with_steps(None).steps, with_steps(Some(engagement.steps)).settle_on))
 }
 
-/// Returns the equivalent engagement with the other spelling of "immediately": `not_before` of 0 or absent. The two
-/// have different fingerprints, and logs contain both. Returns `None` if `not_before` is a real time.
+/// Returns the engagement with the fingerprints that its other spellings have:
+///
+/// - `not_before` is 0 or absent.
+/// - `steps` and `settle_on` are given, or follow from the payload.
 #[must_use]
-pub(crate) fn equivalent_form(engagement: &Engagement) -> Option<Engagement> {
-    let not_before = match engagement.not_before {
-        None => Some(LedgerTime(0)),
-        Some(LedgerTime(0)) => None,
-        Some(_) => return None,
+pub(crate) fn equivalent_forms(engagement: &Engagement, link_schemes: &[String]) -> Vec<Engagement> {
+    let Ok(meaning) = serde_json::from_slice(&engagement.payload.0) else { return Vec::new() };
+    let view = kinds::read(&meaning, link_schemes).and_then(Result::ok);
+    let flow = Flow::of(engagement);
+    let starts = match engagement.not_before {
+        None | Some(LedgerTime(0)) => vec![None, Some(LedgerTime(0))],
+        start => vec![start],
     };
-    let meaning = serde_json::from_slice(&engagement.payload.0).ok()?;
-    let mut other = Engagement { not_before, ..engagement.clone() };
-    other.fingerprint = fingerprint(&other, &meaning);
-    Some(other)
+    let requests = [None, Some(flow.steps)].into_iter().flat_map(|steps| [None, Some(flow.settle_on)].map(|settle_on| RequestedFlow { steps, settle_on }));
+    let mut fingerprints = BTreeSet::new();
+    for requested in requests.filter(|requested| requested.of_publish(view, engagement.revision) == flow) {
+        for &not_before in &starts {
+            fingerprints.insert(publish_fingerprint(&Engagement { not_before, ..engagement.clone() }, requested, &meaning));
+        }
+    }
+    fingerprints.remove(&engagement.fingerprint);
+    fingerprints.into_iter().map(|fingerprint| Engagement { fingerprint, ..engagement.clone() }).collect()
 }
 
 /// Warns about durations that extend past the end of the engagement.
 fn too_long(engagement: &Engagement, purpose: Purpose) -> Vec<Fault> {
-    let Engagement { window, ttl, unseen_after, .. } = *engagement;
+    let Engagement { window, ttl, unseen_after, not_before, .. } = *engagement;
     let mut faults = Vec::new();
     let window = match (window, purpose) {
         (Some(window), _) => window,
         (None, Purpose::Campaign) => *WINDOW.end(),
         (None, Purpose::Publish { window_length }) => {
-            if let Some(ttl) = ttl.filter(|ttl| *ttl > window_length) {
+            // The end of a scheduled delivery's window depends on the time of the publish.
+            let is_scheduled = not_before.is_some_and(|not_before| not_before.0 > 0);
+            if let Some(ttl) = ttl.filter(|ttl| *ttl > window_length && !is_scheduled) {
                 let (offered_for, ttl) = (duration::format(window_length), duration::format(ttl));
                 let must =
                     format!("exceeds the default window of {offered_for} (`window.length`); hint: also set {{\"window\":\"{ttl}\"}}");

@@ -7,6 +7,7 @@ use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 
 use super::fields::{BodyError, Fields, text_of};
+use crate::protocol::json::well_formed;
 use crate::ledger::campaign::options::ROLLOUT_ALL;
 use crate::ledger::campaign::{Audience, CampaignSpec};
 use crate::ledger::model::ids::{EventId, EventName};
@@ -59,6 +60,7 @@ pub(super) fn trigger(trigger: &RawValue) -> Result<Trigger, BodyError> {
         count: fields.integer("count", COUNT)?.map_or(1, |count| count as u32),
         delay: fields.duration("delay", DELAY)?.unwrap_or_default(),
         expires: fields.duration("expires", EXPIRES)?.unwrap_or(EXPIRES_DEFAULT),
+        waits_for_visit: fields.value("expires").is_none(),
     })
 }
 
@@ -159,7 +161,9 @@ fn comparison_warnings(tags: &BTreeMap<String, BTreeSet<String>>) -> impl Iterat
 /// # Errors
 /// [`BodyError`], which names the attribute if one is at fault.
 pub(crate) fn attribute_patch(body: &[u8]) -> Result<AttributePatch, BodyError> {
-    let json: Value = serde_json::from_slice(body).map_err(|error| BodyError::Malformed(format!("the body is not JSON: {error}")))?;
+    let malformed = |error: serde_json::Error| BodyError::Malformed(format!("the body is not JSON: {error}"));
+    let raw: &RawValue = serde_json::from_slice(body).map_err(malformed)?;
+    let json: Value = serde_json::from_str(&well_formed(raw.get())).map_err(malformed)?;
     let object = json.as_object().ok_or_else(|| BodyError::Malformed("the body must be a JSON object".to_owned()))?;
     AttributePatch::from_json(object).map_err(BodyError::from)
 }
@@ -199,7 +203,7 @@ pub fn event(body: &[u8]) -> Result<Event, BodyError> {
             });
         }
         Some(text) => {
-            serde_json::from_str(text).map_err(|error| BodyError::bad("properties", format!("must be a JSON object: {error}")))?
+            serde_json::from_str(&well_formed(text)).map_err(|error| BodyError::bad("properties", format!("must be a JSON object: {error}")))?
         }
     };
     Ok(Event {

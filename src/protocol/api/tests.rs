@@ -28,7 +28,7 @@ fn with(fields: &Value) -> Value {
 
 fn standard(publish: Result<Publish, BodyError>) -> Engagement {
     match publish.expect("the body is valid") {
-        Publish::Standard(engagement, _) => (*engagement).clone(),
+        Publish::Standard(engagement, ..) => (*engagement).clone(),
         Publish::FireAndForget(_) => panic!("expected a standard publish"),
     }
 }

@@ -20,6 +20,7 @@ pub(super) fn read(message: &PayloadObject<'_>, link_schemes: &[String], faults:
     }
     let buttons = message.list("buttons", 0..=2, faults);
     let mut first_id = None;
+    let mut asks_for_input = false;
     for (path, button) in &buttons {
         let Some(button) = PayloadObject::read(button, path, &["id", "text", "href", "request", "does"], faults) else { continue };
         if button.id(faults).is_some_and(|id| first_id.replace(id) == Some(id)) {
@@ -30,9 +31,10 @@ pub(super) fn read(message: &PayloadObject<'_>, link_schemes: &[String], faults:
         button.href(link_schemes, faults);
         button.request(faults);
         button.word("does", &["complete", "dismiss"], faults);
+        asks_for_input |= !button.has("href") && button.string("does", &mut Faults::default()) != Some("dismiss");
     }
     // Clicks are recorded only if showing the message does not settle it.
-    BuiltInView::message(if buttons.is_empty() { SettleOn::Shown } else { SettleOn::Completed })
+    BuiltInView::message(if buttons.is_empty() { SettleOn::Shown } else { SettleOn::Completed }, asks_for_input)
 }
 
 /// Whether the message is shown in the top slot, which is the default for banners.

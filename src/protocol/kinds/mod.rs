@@ -19,7 +19,7 @@ mod tests;
 
 use serde_json::Value;
 
-use crate::ledger::model::engagement::{CHECKLIST_KIND, Payload, SettleOn};
+use crate::ledger::model::engagement::{BUILT_IN_KINDS, CHECKLIST_KIND, Payload, SettleOn};
 pub(crate) use appearance::theme_faults;
 pub(crate) use checklist::checklist_items;
 use object::{Faults, PayloadObject};
@@ -46,8 +46,10 @@ impl std::fmt::Display for Fault {
 pub(crate) struct BuiltInView {
     /// A survey has a step for each question, a tour one for each stop.
     pub steps: u8,
-    /// The default for `settle_on`.
+    /// The default for a campaign's `settle_on`. It counts the clicks on any button.
     pub settle_on: SettleOn,
+    /// Whether the user is asked for more than to follow a link or to dismiss the view.
+    pub asks_for_input: bool,
     /// Whether the payload has questions, stops or items, which `settle_on: "shown"` would cut short.
     is_answered: bool,
     /// The survey view resumes by answer, so a campaign's survey can gain questions while `steps` stays.
@@ -56,14 +58,14 @@ pub(crate) struct BuiltInView {
 
 impl BuiltInView {
     /// A message that is finished after one view or one click.
-    fn message(settle_on: SettleOn) -> BuiltInView {
-        BuiltInView { steps: 1, settle_on, is_answered: false, allows_fewer_steps: false }
+    fn message(settle_on: SettleOn, asks_for_input: bool) -> BuiltInView {
+        BuiltInView { steps: 1, settle_on, asks_for_input, is_answered: false, allows_fewer_steps: false }
     }
 
     /// A survey or tour with `count` questions or stops.
     fn steps(count: usize) -> BuiltInView {
         let steps = u8::try_from(count).expect("the list length is validated");
-        BuiltInView { steps, settle_on: SettleOn::Completed, is_answered: true, allows_fewer_steps: false }
+        BuiltInView { steps, settle_on: SettleOn::Completed, asks_for_input: true, is_answered: true, allows_fewer_steps: false }
     }
 
     /// Returns the view as a campaign with this many steps uses it.
@@ -98,17 +100,15 @@ impl BuiltInView {
 /// The answer key for the page on which a survey with `record_page` was answered.
 pub(crate) const PAGE_ANSWER: &str = "$page";
 
-const KINDS: [&str; 6] = ["banner", "toast", "modal", "survey", "tour", CHECKLIST_KIND];
-
 /// Returns whether the payload names one of the built-in views.
 pub(crate) fn is_built_in(payload: &Value) -> bool {
-    payload["kind"].as_str().is_some_and(|kind| KINDS.contains(&kind))
+    payload["kind"].as_str().is_some_and(|kind| BUILT_IN_KINDS.contains(&kind))
 }
 
 /// Returns the built-in kind that equals the payload's, ignoring case, whitespace and the prefix `engage.`.
 fn intended_kind(payload: &Value) -> Option<&'static str> {
     let kind = payload.get("kind")?.as_str()?.trim().to_ascii_lowercase();
-    KINDS.into_iter().find(|known| known.trim_start_matches("engage.") == kind.trim_start_matches("engage."))
+    BUILT_IN_KINDS.into_iter().find(|known| known.trim_start_matches("engage.") == kind.trim_start_matches("engage."))
 }
 
 /// Warns if a payload seems meant for the built-in views, but has a misspelt `kind` or was encoded as JSON twice. Such

@@ -59,21 +59,28 @@ impl Campaigns {
         Ok(())
     }
 
-    /// Removes an ended campaign to make room for a new one. Returns its ID if it had results.
+    /// Removes an ended campaign to make room for a new one. Returns its ID if it had totals. A campaign with
+    /// responses, with the results of an experiment, or with an unfinished follow-up stays.
     pub(super) async fn evict(&self, author: &str, mode: &mut Mode) -> Result<Option<EngagementId>, CampaignError> {
         let (all, storage) = (self.all().await?, self.storage().await?);
         let is_expendable = |CampaignView { campaign, totals }: &&CampaignView| {
             campaign.state(now()) == CampaignState::Ended && totals.open == 0 && storage.responses_of(campaign) == 0
         };
-        let oldest_first: Vec<&CampaignView> = all.iter().rev().filter(is_expendable).collect();
+        let active = self.definitions(CatalogScope::Unarchived).await?;
+        let is_followed = |campaign: &Campaign| active.iter().any(|other| other.campaign.depends_on(campaign.id(), now()));
         let removal = |campaign: &Campaign| Command::DropCampaign { id: campaign.id().clone(), number: campaign.number };
-        for view in &oldest_first {
-            if view.totals.offered == 0 && !self.has_assignments(&view.campaign).await? {
-                self.call_home(removal(&view.campaign), mode).await?;
+        let mut oldest = None;
+        for CampaignView { campaign, totals } in all.iter().rev().filter(is_expendable) {
+            if is_followed(campaign) || self.has_assignments(campaign).await? {
+                continue;
+            }
+            if totals.offered == 0 {
+                self.call_home(removal(campaign), mode).await?;
                 return Ok(None);
             }
+            oldest.get_or_insert(campaign);
         }
-        let campaign = &oldest_first.first().ok_or(CampaignError::TooManyStored)?.campaign;
+        let campaign = oldest.ok_or(CampaignError::TooManyStored)?;
         if matches!(mode, Mode::Commit) {
             // The entry comes first, so that no failure can leave an eviction unrecorded.
             self.audit(author, "campaign.evict", campaign.id()).await?;

@@ -1,4 +1,6 @@
-//! Warns about the checklists whose items request a campaign that was ended, archived or deleted.
+//! Warns about the checklists whose items request a campaign that was deleted.
+//!
+//! The ledger omits the items of an ended campaign, but it cannot tell a removed campaign from one that is yet to come.
 
 use serde_json::Value;
 
@@ -9,16 +11,11 @@ use crate::ledger::campaign::{Campaign, CampaignState};
 use crate::ledger::model::engagement::{CHECKLIST_KIND, Payload};
 
 impl Campaigns {
-    /// Returns a warning for each unfinished checklist that requests this campaign, if the campaign is withdrawn.
+    /// Returns a warning for each unfinished checklist that requests this campaign, if the campaign is deleted.
     pub(crate) async fn stranded_checklist_warnings(&self, campaign: &Campaign) -> Result<Vec<String>, ReadError> {
-        if !campaign.is_withdrawn() {
+        if !campaign.is_deleted() {
             return Ok(Vec::new());
         }
-        let effect = if campaign.keeps_user_state() {
-            "only users who have already completed the campaign get its tick"
-        } else {
-            "the campaign gives no more ticks, even to users who completed it"
-        };
         let has_item =
             |checklist: Value| checklist["items"].as_array().into_iter().flatten().any(|item| item["request"] == campaign.id().as_str());
         let mut warnings = Vec::new();
@@ -30,7 +27,7 @@ impl Campaigns {
             let whole = self.parts.read.campaigns(HOME, &CampaignFilter::Whole(other.id().clone())).await?;
             if whole.iter().flat_map(|view| view.campaign.spec().payloads()).filter_map(parse_checklist).any(has_item) {
                 warnings.push(format!(
-                    "an item of the checklist `{}` can no longer open this campaign, and {effect}; hint: edit or remove the item, so that everyone can finish the checklist",
+                    "an item of the checklist `{}` requests this campaign, and nobody can tick it once the campaign is removed; hint: edit or remove the item, so that everyone can finish the checklist",
                     other.id()
                 ));
             }

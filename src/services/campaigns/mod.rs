@@ -22,6 +22,7 @@ mod links;
 mod maintenance;
 mod responses;
 mod retention;
+mod sample;
 pub mod statistics;
 mod storage;
 mod summary;
@@ -58,7 +59,7 @@ use crate::telemetry::names;
 use crate::util::clock;
 
 /// The authoritative shard for campaigns.
-const HOME: ShardId = ShardId(0);
+pub(crate) const HOME: ShardId = ShardId(0);
 
 /// An error from a campaign operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -73,7 +74,7 @@ pub enum CampaignError {
     #[error("`{}` {}; hint: use another ID; a PATCH with `paused` or `ended` stops this campaign and keeps its results", field_of(*.0), restriction_of(*.0))]
     Fixed(Fixed),
     #[error(
-        "the limit of {} active campaigns is reached; hint: end an unused one with {{\"ended\":true}} or `engage campaign end --keep-results`",
+        "the limit of {} active campaigns is reached; hint: end an unused one with {{\"ended\":true}} or `engage campaign end`",
         crate::ledger::campaign::registry::RUNNING_MAX
     )]
     Full,
@@ -96,7 +97,7 @@ pub enum CampaignError {
         "the campaign was created, edited or deleted since you read it; hint: get its definition again, and repeat your change on that"
     )]
     PreconditionFailed,
-    #[error("the audience of an unfinished campaign tests this campaign's history, which archiving removes")]
+    #[error("the audience of an unfinished campaign tests this campaign's history, which archiving or deleting it removes")]
     InUse,
     #[error("`winner` must be the ID of a variant of a launched campaign, and not the control; hint: if the control won, end the campaign")]
     InvalidWinner,

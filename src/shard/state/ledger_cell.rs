@@ -133,11 +133,11 @@ impl LedgerCell {
         self.response_changes.lock().expect("lock poisoned")
     }
 
-    /// Applies a command and queues its storage effects. Adds what the outcome feed has lost to `losses`.
-    fn apply_command(&self, ledger: &mut Ledger, command: Command, at: LedgerTime, losses: &mut FeedLosses) -> Applied {
+    /// Applies a command and queues its storage effects. Adds what the limits have evicted or reduced to `losses`.
+    fn apply_command(&self, ledger: &mut Ledger, command: Command, at: LedgerTime, losses: &mut Losses) -> Applied {
         let first_sequence = ledger.response_sequence() + 1;
         let applied = ledger.apply(command, at);
-        let StorageEffects { responses, has_erased, evicted_outcomes, reduced_outcomes } = ledger.take_storage_effects();
+        let StorageEffects { responses, has_erased, evicted_outcomes, reduced_outcomes, evicted_late_records } = ledger.take_storage_effects();
         if !responses.is_empty() {
             self.response_changes().extend((first_sequence..).zip(responses));
         }
@@ -146,6 +146,7 @@ impl LedgerCell {
         }
         losses.evicted += evicted_outcomes;
         losses.reduced += reduced_outcomes;
+        losses.late_records += evicted_late_records;
         applied
     }
 
@@ -190,11 +191,23 @@ fn totals(ledger: &Ledger) -> [u64; OutcomeKind::ALL.len()] {
     OutcomeKind::ALL.map(|what| ledger.outcomes().total(what))
 }
 
-/// The numbers of outcomes that the feed's limits affected in one entry.
+/// The numbers of outcomes and late records that limits affected in one entry.
 #[derive(Default)]
-struct FeedLosses {
+struct Losses {
     evicted: u64,
     reduced: u64,
+    late_records: u64,
+}
+
+fn report_late_records(count: u64) {
+    static WARNINGS: LogThrottle = LogThrottle::new();
+    if count == 0 {
+        return;
+    }
+    counter!(names::LATE_RECORDS_EVICTED_TOTAL).increment(count);
+    if WARNINGS.is_due() {
+        warn!(count, "evicting the records for late answers early; hint: raise limits.ledger_bytes_per_shard or limits.records_per_user");
+    }
 }
 
 fn report_reduction(count: u64) {
@@ -227,7 +240,7 @@ impl Content for LedgerCell {
         let at = if mutant!(OwnClockInApply) { LedgerTime(clock::wall_ms()) } else { at };
         let mut ledger = self.ledger();
         let before = totals(&ledger);
-        let mut losses = FeedLosses::default();
+        let mut losses = Losses::default();
         let applied = commands.into_iter().map(|command| self.apply_command(&mut ledger, command, at, &mut losses)).collect();
         if proposed == Proposed::Here {
             for ((counter, after), before) in self.outcome_counters.iter().zip(totals(&ledger)).zip(before) {
@@ -235,6 +248,7 @@ impl Content for LedgerCell {
             }
             report_eviction(losses.evicted);
             report_reduction(losses.reduced);
+            report_late_records(losses.late_records);
         }
         self.update_cache(&ledger);
         #[cfg(test)]

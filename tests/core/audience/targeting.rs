@@ -34,7 +34,7 @@ pub const DAY: u64 = 24 * HOUR;
 type Step = fn(&mut Harness);
 
 pub fn trigger(count: u32, delay_ms: u64) -> Trigger {
-    Trigger { event: EventName::parse("checkout").unwrap(), condition: None, count, delay: Millis(delay_ms), expires: Millis(HOUR) }
+    Trigger { event: EventName::parse("checkout").unwrap(), condition: None, count, delay: Millis(delay_ms), expires: Millis(HOUR), waits_for_visit: false }
 }
 
 pub fn triggered(count: u32, delay_ms: u64) -> CampaignSpec {

@@ -103,7 +103,7 @@ fn check_many(many: BulkPublish) {
 
 fn check_publish(publish: &Publish) {
     let payload = match publish {
-        Publish::Standard(engagement, _) => {
+        Publish::Standard(engagement, ..) => {
             check_limits(engagement);
             &engagement.payload
         }
@@ -126,7 +126,7 @@ fn check_normalized(data: &[u8], publish: &Publish) {
     let value: Value = serde_json::from_slice(data).expect("an accepted body is JSON");
     let other = Publish::read(value.to_string().as_bytes(), WINDOW_LENGTH, &[]);
     match (publish, other) {
-        (Publish::Standard(one, _), Ok(Publish::Standard(other, _))) => assert_eq!(one.fingerprint, other.fingerprint),
+        (Publish::Standard(one, ..), Ok(Publish::Standard(other, ..))) => assert_eq!(one.fingerprint, other.fingerprint),
         (Publish::FireAndForget(one), Ok(Publish::FireAndForget(other))) => assert_eq!((&one.id, one.targets), (&other.id, other.targets)),
         // Normalizing can lengthen the payload beyond its limit (`\u0001` for a byte, `1.0e0` for `1e0`).
         (_, Err(BodyError::TooLarge { .. })) => {}

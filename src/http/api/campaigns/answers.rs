@@ -69,6 +69,7 @@ pub(crate) async fn answers(api: web::Data<Api>, campaigns: web::Data<Campaigns>
         Some(_) => return Err(input::bad(COLUMNS, "must be fields or questions")),
     };
     let campaign = campaigns.settings(&id).await.map_err(|error| to_problem(&api, error))?;
+    campaigns.exclude_sample_responses(&campaign).await.map_err(|error| to_problem(&api, error))?;
     let format = Format::of(&request);
     let columns = match format {
         Format::Ndjson => None,

@@ -132,7 +132,10 @@ pub(crate) struct TriggerBody {
     pub condition: Option<Box<RawValue>>,
     pub count: u32,
     pub delay: String,
-    pub expires: String,
+    /// Only a definition omits it, if it has its default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = String)]
+    pub expires: Option<String>,
 }
 
 impl From<&Trigger> for TriggerBody {
@@ -142,7 +145,7 @@ impl From<&Trigger> for TriggerBody {
             condition: trigger.condition.as_ref().map(condition_json),
             count: trigger.count,
             delay: duration::format(trigger.delay),
-            expires: duration::format(trigger.expires),
+            expires: Some(duration::format(trigger.expires)),
         }
     }
 }
@@ -227,8 +230,8 @@ pub(crate) struct TotalsBody {
 
 impl TotalsBody {
     fn new(totals: Totals, imported: i64) -> TotalsBody {
-        let Totals { listed, waiting, open, offered, shown, completed, dismissed, expired, withdrawn, dropped, steps, mut missing } =
-            totals;
+        let Totals { listed, waiting, open, offered, shown, completed, dismissed, expired, withdrawn, dropped, steps, mut missing, .. } =
+            totals.reported();
         missing.resize(steps.len(), 0);
         TotalsBody { listed, waiting, open, offered, shown, completed, dismissed, expired, withdrawn, dropped, steps, missing, imported }
     }

@@ -10,6 +10,7 @@ use serde_json::value::RawValue;
 use serde_json::{Number, Value};
 use utoipa::ToSchema;
 
+use crate::ledger::targeting::trigger::Trigger;
 use crate::ledger::campaign::CampaignSpec;
 use crate::ledger::campaign::experiment::{Goal, Variant};
 use crate::ledger::campaign::options::{CampaignOptions, OnRequest};
@@ -46,7 +47,8 @@ pub(crate) struct Definition {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<i64>, minimum = 0, maximum = 253_402_300_799_999_i64)]
     starts_at: Option<u64>,
-    /// Time after which the campaign is not offered to new users, in milliseconds since the Unix epoch.
+    /// Time after which the campaign is not offered to new users, in milliseconds since the Unix epoch. To restart a
+    /// campaign that has reached it, set a later time, or `null`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<i64>, minimum = 978_307_200_000_i64, maximum = 253_402_300_799_999_i64)]
     ends_at: Option<u64>,
@@ -122,7 +124,7 @@ impl From<&CampaignSpec> for Definition {
             draft: is_draft.then_some(true),
             audience: AudienceBody::from(&spec.audience),
             percent: rollout.and_then(percent),
-            trigger: trigger.as_ref().map(TriggerBody::from),
+            trigger: trigger.as_ref().map(trigger_as_given),
             starts_at: spec.starts_at.map(|at| at.0),
             ends_at: spec.ends_at.map(|at| at.0),
             stop_after: stop_after(spec),
@@ -139,6 +141,12 @@ impl From<&CampaignSpec> for Definition {
             engagement,
         }
     }
+}
+
+/// Omits a default `expires`, because only that one is extended for a user who is not in the app.
+fn trigger_as_given(trigger: &Trigger) -> TriggerBody {
+    let body = TriggerBody::from(trigger);
+    TriggerBody { expires: body.expires.filter(|_| !trigger.waits_for_visit), ..body }
 }
 
 /// One version of a campaign, or its control group. A `payload` replaces the campaign's, and needs the same steps and

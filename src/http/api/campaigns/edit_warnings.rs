@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use crate::ledger::model::ids::VariantId;
 use crate::interfaces::{Read, ReadError};
 use crate::ledger::campaign::registry::CampaignView;
 use crate::ledger::campaign::{Audience, CampaignSpec};
@@ -96,16 +97,11 @@ fn experiment_warning(CampaignView { campaign, totals }: &CampaignView, spec: &C
     if totals.offered == 0 || campaign.winner.is_some() || campaign.is_withdrawn() {
         return None;
     }
-    let shown = |spec: &CampaignSpec, index: usize| {
-        let variant = spec.options.variants.get(index).filter(|variant| !variant.is_control)?;
-        serde_json::from_slice::<Value>(&variant.payload.as_ref().unwrap_or(&spec.engagement.payload).0).ok()
-    };
-    let edited = spec.options.variants.iter().enumerate().filter(|(index, _)| shown(campaign.spec(), *index) != shown(spec, *index));
-    let ids: Vec<&str> = edited.map(|(_, variant)| variant.id.as_str()).collect();
+    let ids: Vec<&str> = spec.edited_variants(campaign.spec()).into_iter().map(VariantId::as_str).collect();
     (!ids.is_empty()).then(|| Fault {
         field: "variants".to_owned(),
         must: format!(
-            "changes the payload of `{}` during the experiment, so its results mix both versions; hint: to give everyone one variant, set `winner`",
+            "changes the payload of `{}` during the experiment, so only the users who are assigned from now on are compared; hint: to give everyone one variant, set `winner`",
             ids.join("`, `")
         ),
     })

@@ -26,9 +26,9 @@ use futures_util::{StreamExt as _, stream};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::ledger::campaign::registry::{CampaignView, CatalogScope};
+use crate::ledger::campaign::registry::CatalogScope;
 use crate::ledger::campaign::{Audience, CampaignState, Change};
-use crate::ledger::model::ids::UserId;
+use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::reply::ListReply;
 use crate::ledger::model::time::LedgerTime;
 use crate::protocol::api::campaign;
@@ -94,7 +94,16 @@ pub(crate) fn to_problem(api: &Api, error: CampaignError) -> Problem {
     Problem::new(code, error.to_string())
 }
 
-async fn respond(campaigns: &Campaigns, request: &HttpRequest, view: CampaignView) -> Result<HttpResponse, Problem> {
+/// Applies a change other than an edit, and responds with the campaign.
+async fn apply(api: &Api, campaigns: &Campaigns, request: &HttpRequest, id: &EngagementId, change: Change) -> Result<HttpResponse, Problem> {
+    let view = match campaigns.change(id, change).await {
+        Ok((_, view)) => view,
+        Err(error @ CampaignError::InUse) => {
+            let follow_ups: Vec<String> = campaigns.follow_ups_of(id).await?.iter().map(|id| format!("`{id}`")).collect();
+            return Err(Problem::new(Code::InUse, format!("{error}; hint: end or edit {} first", follow_ups.join(", "))));
+        }
+        Err(error) => return Err(to_problem(api, error)),
+    };
     warnings::warn(request, campaigns.stranded_checklist_warnings(&view.campaign).await?);
     let storage = campaigns.storage().await?;
     Ok(HttpResponse::Ok().json(CampaignBody::new(view, &storage)))
@@ -121,7 +130,7 @@ async fn read(api: &Api, request: &HttpRequest, payload: web::Payload, size: Siz
     params(schemas::CampaignPath),
     request_body(content = schemas::CampaignPause),
     responses(
-        (status = 200, description = "All shards have applied the change. A paused or ended campaign is not offered to any user. Ending or archiving it warns about each unfinished checklist that requests it.", body = CampaignBody),
+        (status = 200, description = "All shards have applied the change. A paused or ended campaign is not offered to any user.", body = CampaignBody),
         (status = 404, description = "`not_found`: the campaign does not exist."),
         (status = 409, description = "`campaign_ended`: the campaign has ended. `in_use`: it cannot be archived, because the audience of an unfinished campaign names it. `different_engagement`: it has another winner."),
     ),
@@ -143,31 +152,24 @@ pub(crate) async fn patch(
         _ => "campaign.end",
     };
     audit::set_action(&request, action);
-    match campaigns.change(&id, change).await {
-        Ok((_, view)) => respond(&campaigns, &request, view).await,
-        Err(error @ CampaignError::InUse) => {
-            let follow_ups: Vec<String> = campaigns.follow_ups_of(&id).await?.iter().map(|id| format!("`{id}`")).collect();
-            Err(Problem::new(Code::InUse, format!("{error}; hint: end or edit {} first", follow_ups.join(", "))))
-        }
-        Err(error) => Err(to_problem(&api, error)),
-    }
+    apply(&api, &campaigns, &request, &id, change).await
 }
 
 /// Delete a campaign
 ///
 /// Once the response is sent, the campaign is no longer offered, and it is withdrawn from all devices. Its results are
-/// removed after `outcomes.keep`. To keep them, end the campaign with PATCH instead. Idempotent.
+/// removed after `outcomes.keep`, and its answers then leave the outcome feed too. To keep them, end the campaign with PATCH instead. Idempotent.
 #[utoipa::path(
     delete, path = "/v1/campaigns/{id}", tag = "campaigns", operation_id = "deleteCampaign",
     params(schemas::CampaignPath),
     responses(
         (status = 200, description = "The deleted campaign and its totals. Warnings name the unfinished checklists that request it.", body = CampaignBody),
         (status = 404, description = "`not_found`: the campaign does not exist."),
+        (status = 409, description = "`in_use`: the audience of an unfinished campaign names it."),
     ),
 )]
 pub(crate) async fn delete(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
-    let (_, view) = campaigns.change(&input::campaign(&request)?, Change::TakeBack).await.map_err(|error| to_problem(&api, error))?;
-    respond(&campaigns, &request, view).await
+    apply(&api, &campaigns, &request, &input::campaign(&request)?, Change::TakeBack).await
 }
 
 /// Get a campaign

@@ -5,9 +5,13 @@ use actix_web::{HttpMessage as _, HttpRequest, HttpResponse, web};
 use rand::RngExt as _;
 
 use crate::ledger::campaign::revisions::Edit;
-use crate::ledger::campaign::{Change, Fixed};
+use crate::ledger::campaign::{Campaign, CampaignSpec, CampaignState, Change, Fixed};
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::version::Version;
+use crate::protocol::code::Code;
+use crate::util::clock;
 use crate::protocol::api::campaign;
-use crate::services::campaigns::{CampaignError, Campaigns, PutOutcome};
+use crate::services::campaigns::{CampaignError, Campaigns, HOME, PutOutcome};
 use crate::util::rng::rng;
 
 use super::bodies::CampaignBody;
@@ -26,8 +30,8 @@ use crate::http::state::Api;
 ///
 /// The response is sent once all shards have applied the change. Repeating the last PUT changes nothing. A PUT to a
 /// deleted campaign creates a new campaign, which is offered to all of its users again. This removes the deleted
-/// campaign's responses and returns a warning. A PUT also warns if it restarts an ended campaign by omitting `ends_at`
-/// or `stop_after`. An edit can add questions to a survey, and nobody is asked again. If it omits `steps`, they follow
+/// campaign's responses and returns a warning. To restart a campaign that has reached `ends_at` or `stop_after`,
+/// raise that limit or set it to `null`. An edit can add questions to a survey, and nobody is asked again. If it omits `steps`, they follow
 /// from the payload until the first offer or assignment, and stay unchanged afterwards.
 #[utoipa::path(
     put, path = "/v1/campaigns/{id}", tag = "campaigns", operation_id = "putCampaign",
@@ -43,7 +47,7 @@ use crate::http::state::Api;
             headers(("ETag" = String, description = "Identifies the saved definition. A dry run has none."))),
         (status = 200, description = "The campaign was updated or already matched. Devices that are showing it receive the new payload.", body = CampaignBody,
             headers(("ETag" = String, description = "Identifies the saved definition. A dry run has none."))),
-        (status = 409, description = "`different_engagement`: `steps`, `settle_on` and `targets` cannot change after the first offer, nor can the campaign become a draft. The `goal` and the variants' IDs and weights cannot change after the first assignment. `field` names the one that differs. `too_many`: the limit on active or stored campaigns is reached. `campaign_ended`: the campaign was ended or archived with PATCH and cannot be edited."),
+        (status = 409, description = "`different_engagement`: `steps`, `settle_on` and `targets` cannot change after the first offer, nor can the campaign become a draft. The `goal` and the variants' IDs and weights cannot change after the first assignment. `field` names the one that differs. `too_many`: the limit on active or stored campaigns is reached. `campaign_ended`: the campaign was ended or archived with PATCH and cannot be edited, or the PUT omits the `ends_at` or `stop_after` that has ended it."),
         (status = 412, description = "`precondition_failed`: the campaign has changed since `If-Match`, or exists despite `If-None-Match`."),
     ),
 )]
@@ -63,6 +67,10 @@ pub async fn put(
     let edited = before.as_ref().filter(|before| !before.campaign.is_deleted());
     if let Some(before) = edited {
         campaign::inherit_tuning(&body, &mut spec, before.campaign.spec());
+        check_restart(&body, &before.campaign, &spec).map_err(|problem| if run == Run::Dry { problem.with("dry_run", true) } else { problem })?;
+    }
+    if let Some(trigger) = spec.options.trigger.as_mut().filter(|trigger| trigger.waits_for_visit) {
+        trigger.waits_for_visit = api.rules(HOME).await? >= Version::WAITING_TRIGGERS;
     }
     let is_launch = edited.is_some_and(|before| before.campaign.spec().options.is_draft) && !spec.options.is_draft;
     if let Some(before) = edited
@@ -90,6 +98,21 @@ pub async fn put(
     }
     let body = CampaignBody::new(saved.view, &storage);
     Ok(response.json(CampaignBody { dry_run: (run == Run::Dry).then_some(true), ..body }))
+}
+
+/// Rejects an edit that would restart an ended campaign only because it omits the limit that ended it.
+fn check_restart(body: &[u8], stored: &Campaign, spec: &CampaignSpec) -> Result<(), Problem> {
+    let now = LedgerTime(clock::cluster_ms());
+    let has_passed = |spec: &CampaignSpec| spec.ends_at.is_some_and(|ends_at| ends_at <= now);
+    let is_at_quota = stored.ended.is_some();
+    let stays_ended = has_passed(spec) || is_at_quota && spec.stop_after == stored.spec().stop_after;
+    if stored.is_withdrawn() || stored.state(now) != CampaignState::Ended || stays_ended {
+        return Ok(());
+    }
+    let limits = [("ends_at", has_passed(stored.spec())), ("stop_after", is_at_quota)];
+    let Some((field, _)) = limits.into_iter().find(|(field, is_reached)| *is_reached && !campaign::has_field(body, field)) else { return Ok(()) };
+    let hint = "repeat its value to keep the campaign ended; to restart it, raise the value or set it to null";
+    Err(Problem::new(Code::CampaignEnded, format!("the campaign has reached its `{field}`, which this edit omits; hint: {hint}")).field(field))
 }
 
 /// Launch a draft

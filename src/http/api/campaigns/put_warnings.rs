@@ -10,14 +10,12 @@ use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
 use crate::http::state::Api;
 use crate::ledger::campaign::registry::{CampaignView, KNOWN_MAX};
-use crate::ledger::campaign::{Campaign, CampaignSpec, CampaignState};
+use crate::ledger::campaign::CampaignSpec;
 use crate::ledger::model::ids::EngagementId;
-use crate::ledger::model::time::LedgerTime;
 use crate::protocol::api::campaign::LINK_LIFETIME_DEFAULT;
 use crate::protocol::kinds::Fault;
 use crate::protocol::personalize;
 use crate::services::campaigns::{Campaigns, Saved};
-use crate::util::clock;
 
 /// The number of stored campaigns from which a PUT warns about evictions.
 const EVICTION_WARNING_COUNT: usize = 900;
@@ -65,7 +63,6 @@ impl PutWarnings<'_> {
 
     /// Adds the warnings about the saved campaign, and attaches all of them to the request.
     pub(super) async fn report(mut self, saved: &Saved, stored_count: usize) -> Result<(), Problem> {
-        self.faults.extend(self.before.and_then(|before| restart_warning(&before.campaign, &saved.view.campaign)));
         self.others.extend(self.campaigns.ttl_warning(&saved.view.campaign).await?);
         warnings::warn(self.request, self.faults.iter().map(ToString::to_string).chain(self.others).collect());
         if let Some(warning) = eviction_warning(saved.evicted.as_ref(), stored_count) {
@@ -75,29 +72,13 @@ impl PutWarnings<'_> {
     }
 }
 
-/// Returns the warning for an edit that restarts a campaign by leaving out the limit that ended it. Raising the limit
-/// is the intended way to restart.
-fn restart_warning(before: &Campaign, after: &Campaign) -> Option<Fault> {
-    let now = LedgerTime(clock::cluster_ms());
-    if before.is_deleted() || before.state(now) != CampaignState::Ended || after.state(now) == CampaignState::Ended {
-        return None;
-    }
-    let omissions = [
-        ("ends_at", before.spec().ends_at.is_some_and(|ends_at| ends_at <= now) && after.spec().ends_at.is_none()),
-        ("stop_after", before.ended.is_some() && after.spec().stop_after.is_empty()),
-    ];
-    let (field, _) = omissions.into_iter().find(|(_, is_omitted)| *is_omitted)?;
-    let must = "is left out, which restarts the ended campaign; hint: to keep it ended, save it with the previous value";
-    Some(Fault { field: field.to_owned(), must: must.to_owned() })
-}
-
 /// Returns the warning about an eviction that removed results, or about those to come.
 fn eviction_warning(evicted: Option<&EngagementId>, stored_count: usize) -> Option<String> {
     let hint = "hint: delete the campaigns that you no longer need";
     match evicted {
         Some(id) => Some(format!("the limit of {KNOWN_MAX} stored campaigns is reached, so `{id}` is evicted with its results; {hint}")),
         None => (stored_count >= EVICTION_WARNING_COUNT).then(|| {
-            format!("{stored_count} of {KNOWN_MAX} campaigns are stored; at the limit, a new one evicts an ended one that has no responses; {hint}")
+            format!("{stored_count} of {KNOWN_MAX} campaigns are stored; at the limit, a new one evicts an ended one that has no responses and no experiment; {hint}")
         }),
     }
 }

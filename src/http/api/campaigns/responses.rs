@@ -71,7 +71,8 @@ pub(crate) struct ResponseLine {
     /// Present if the answers arrived after the delivery had settled.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub late: Option<bool>,
-    /// Present if this response is unfinished, and another one of the same person counts instead. Summaries omit it.
+    /// Present if this response is unfinished, and another one of the same person counts instead. Also present for
+    /// the sample user once there is a real response. Summaries omit it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub duplicate: Option<bool>,
     /// The user's variant. Present if the campaign has variants.
@@ -142,16 +143,15 @@ impl Layout {
     }
 
     async fn rows(&self, responses: &[Response], included: &Included) -> Result<Bytes, ReadError> {
-        let rows = responses.iter().zip(included.values(responses).await?);
+        // Only a row that marks a duplicate may hold one.
+        let has_flags = matches!(self, Layout::Lines | Layout::Fields(ResponseColumns { has_flags: true, .. }));
+        let rows = responses.iter().zip(included.values(responses).await?).filter(|(response, _)| has_flags || !response.record.is_superseded);
         let cell = |value: Value| Cell::text(&items(&value).iter().map(plain).collect::<Vec<_>>().join(", "));
         let join = |row: Vec<Cell>, values: Vec<Value>| row.into_iter().chain(values.into_iter().map(cell));
         Ok(match self {
             Layout::Lines => json::lines(rows.map(|(response, values)| ResponseLine::from(response).with(&included.columns, values))),
             Layout::Fields(fields) => table::encode(rows.map(|(response, values)| join(fields.row(response), values))),
-            Layout::Words(sheet) => {
-                let counted = rows.filter(|(response, _)| !response.record.is_superseded);
-                table::encode(counted.map(|(response, values)| join(sheet.row(response), values)))
-            }
+            Layout::Words(sheet) => table::encode(rows.map(|(response, values)| join(sheet.row(response), values))),
         })
     }
 }
@@ -169,7 +169,7 @@ pub(crate) fn empty_object() -> Box<RawValue> {
 /// Closing a survey without a new answer does not change `at`. Use the same filters for every page. A response that
 /// changes in the meantime moves to the first page.
 ///
-/// `columns=words` has UTC times and a byte order mark, and omits duplicates. Questions and choices have their newest
+/// `columns=words` has UTC times and a byte order mark. Questions and choices have their newest
 /// title or label, and placeholders have their fallback. An ID appears only if no stored revision has its text. The
 /// title of a removed question ends in `(removed)`. Equal titles get a suffix, such as `(question 2)` or `(attribute)`.
 #[utoipa::path(
@@ -180,7 +180,7 @@ pub(crate) fn empty_object() -> Box<RawValue> {
         ("limit" = Option<u64>, Query, description = "Return only this many of the newest responses, newest first.", minimum = 1, maximum = 1000),
         ("after" = Option<String>, Query, description = "The `Engage-Cursor` of the previous page. Requires `limit`.", max_length = 64),
         ("changed_since" = Option<i64>, Query, description = "Include only responses that changed in any way at this time or later, in milliseconds since the Unix epoch. Removed responses are not reported.", minimum = 0, maximum = 9_007_199_254_740_991_i64),
-        ("columns" = Option<String>, Query, description = "`flags` appends `late` and `duplicate` to the CSV. `words` returns a CSV for spreadsheets, with titles, labels and readable times.", pattern = "^(flags|words)$"),
+        ("columns" = Option<String>, Query, description = "`flags` appends `late` and `duplicate` to the CSV, which otherwise omits duplicates. `words` returns a CSV for spreadsheets, with titles, labels and readable times.", pattern = "^(flags|words)$"),
         ("include" = Option<String>, Query, description = "Appends any of `topics`, `name` and `email`, separated by commas. The last two are the user's current attributes, and give even a first page an audit entry. `columns=words` then omits the headings of grids, and has no column for topics while the team has none.", pattern = "^(topics|name|email)(,(topics|name|email))*$"),
     ),
     responses(
@@ -267,6 +267,7 @@ pub(super) async fn select(
     if let Some(merges) = request.app_data::<web::Data<Merges>>() {
         merges.mark_duplicates(|_| true).await;
     }
+    campaigns.exclude_sample_responses(&campaign).await.map_err(|error| to_problem(api, error))?;
     let mut map = campaigns.question_map(&campaign).await?;
     if by == Some(BY_TOPIC) || condition.as_ref().is_some_and(|condition| condition.names().contains(BY_TOPIC)) {
         let (_, topics) = topics::load(api).await?;

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::ledger::campaign::revisions::Revision;
-use crate::ledger::model::effect::PersonalValues;
 use crate::ledger::personalize;
 use crate::ledger::responses::question_map::{Origin, QuestionMap};
 use crate::protocol::kinds::checklist_items;
@@ -27,7 +26,7 @@ pub(super) fn collect(map: &QuestionMap, revisions: &[Arc<Revision>]) -> BTreeMa
     let mut wordings = BTreeMap::new();
     let earlier = revisions.iter().skip(1).filter(|saved| !saved.spec.options.is_draft);
     for Revision { revision, spec, .. } in revisions.first().into_iter().chain(earlier).map(Arc::as_ref) {
-        let no_values = PersonalValues(spec.options.personalize.iter().map(|name| (name.clone(), None)).collect());
+        let no_values = spec.fallback_values();
         let variants = spec.options.variants.iter().filter_map(|variant| Some((Some(&variant.id), variant.payload.as_ref()?)));
         for (variant, payload) in std::iter::once((None, &spec.engagement.payload)).chain(variants) {
             let payload = serde_json::from_slice(&personalize::fill(payload, &no_values).0).unwrap_or_default();

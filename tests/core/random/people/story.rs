@@ -254,7 +254,7 @@ impl Plan {
 
     pub fn trigger(&self) -> Option<Trigger> {
         let event = EventName::parse("clicked").unwrap();
-        self.has(Trait::Trigger).then_some(Trigger { event, condition: None, count: 1, delay: Millis(0), expires: Millis(DAY) })
+        self.has(Trait::Trigger).then_some(Trigger { event, condition: None, count: 1, delay: Millis(0), expires: Millis(DAY), waits_for_visit: false })
     }
 
     pub fn starts_at(&self) -> Option<u64> {
