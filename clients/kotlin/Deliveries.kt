@@ -22,6 +22,12 @@ internal class Delivery(val offer: JSONObject, val sentAt: Long) {
     /** The server has withdrawn the delivery, but its user may finish it (C45). */
     var isWithdrawn = false
 
+    /** The server has not stored the device's latest answers as they were sent, and no progress has applied since. */
+    var isOverruled = false
+
+    /** The server's latest progress, if the device's own answers have taken precedence over it. */
+    var ignoredProgress: JSONObject? = null
+
     val isRequested: Boolean get() = requestedAtNs != null
     val priority: Int get() = offer.optInt("priority")
     val hasProgress: Boolean get() = offer.step > 1 || offer.data != null
@@ -40,6 +46,12 @@ internal class Delivery(val offer: JSONObject, val sentAt: Long) {
     fun markRequested() {
         requestedAtNs = System.nanoTime()
         offer.put("requested", true)
+    }
+
+    /** Returns a copy that gets a view of its own. */
+    fun copyForNewView(): Delivery = Delivery(JSONObject(offer.toString()), sentAt).also {
+        it.requestedAtNs = requestedAtNs
+        it.ignoredProgress = ignoredProgress
     }
 }
 
@@ -75,14 +87,18 @@ internal class Deliveries(
 
     fun hold(offer: JSONObject, sentAt: Long) { // C10, C11
         if (offer.key in settled) return
-        outbox.ackOf(offer.key)?.let { offer.advance(it.step, it.data) }
+        val serverProgress = progressOf(offer)
+        val ack = outbox.ackOf(offer.key)
+        if (ack != null) offer.advance(ack.step, ack.data)
         val delivery = held.getOrPut(offer.key) { Delivery(offer, sentAt) }
         if (offer.optBoolean("requested")) delivery.markRequested()
-        if (delivery.offer === offer) return
-        delivery.isWithdrawn = false
-        deferrals.resend(offer.key)
-        change(JSONObject(offer.toString()).put("type", "update"))
-        change(JSONObject(offer.toString()).put("type", "progress").put("step", offer.step - 1))
+        if (delivery.offer !== offer) {
+            delivery.isWithdrawn = false
+            deferrals.resend(offer.key)
+            change(JSONObject(offer.toString()).put("type", "update"))
+            change(progressOf(offer))
+        }
+        if (ack != null) delivery.ignoredProgress = serverProgress
     }
 
     fun change(message: JSONObject) { // C14
@@ -93,8 +109,13 @@ internal class Deliveries(
             offer.put("payload", message["payload"]).put("revision", message["revision"])
             if (offer.has("resume")) offer.put("resume", "after_grant") // C38
         } else {
-            if (message.step < offer.step - 1) return
+            val isBehind = message.step < offer.step - 1
+            delivery.ignoredProgress = message.takeIf { isBehind }
+            if (isBehind) return
             offer.advance(message.step, message.data)
+            // The view may still be at a later step.
+            if (delivery.isOverruled) message.put("overrules", true)
+            delivery.isOverruled = false
         }
         listener.changed(delivery, message)
     }
@@ -114,11 +135,16 @@ internal class Deliveries(
         if (message.opt("reason") != "moved") listener.settled(message.key, isConfirmed = false)
     }
 
-    fun confirm(confirm: JSONObject, isDismissal: Boolean) { // C19
+    /** `entry` is the confirmed ack or dismiss, unless a later one has replaced it. */
+    fun confirm(confirm: JSONObject, entry: JSONObject?) { // C19
         val isSettled = confirm["state"] in SETTLED_STATES
+        val isDismissal = entry?.get("type") == "dismiss"
         // An ack ends a deferral at the server (C37).
         if (isSettled || isDismissal) remove(confirm.key) else deferrals.resend(confirm.key)
-        if (!isSettled) return
+        if (!isSettled) {
+            if (entry != null) continueAfter(confirm, entry)
+            return
+        }
         settled.add(confirm.key)
         if (settled.size > KEYS_MAX) settled.remove(settled.first())
         if (!confirm.getBoolean("yours")) listener.hide(confirm.key)
@@ -129,6 +155,29 @@ internal class Deliveries(
         held.keys.toList().forEach(::remove)
         settled.clear()
     }
+
+    /** Applies the confirm of an ack that leaves its delivery open. Another device's answers may have won. */
+    private fun continueAfter(confirm: JSONObject, ack: JSONObject) {
+        val known = held[confirm.key] ?: return
+        val isCompletion = ack.step == known.offer.getInt("steps")
+        val delivery = if (isCompletion) reopen(known) else known
+        delivery.isOverruled = confirm.opt("stored") == false
+        if (isCompletion || delivery.isOverruled) delivery.offer.put("step", confirm.step + 1)
+        // The merged answers may have arrived before this confirm. Stored data is newer than any such progress.
+        if (delivery.isOverruled) delivery.ignoredProgress?.let(::change)
+        if (confirm.opt("stored") == true) delivery.ignoredProgress = null
+    }
+
+    /** Replaces a delivery whose view has finished. It stays held, because the server may send only a `progress`. */
+    private fun reopen(finished: Delivery): Delivery {
+        listener.hide(finished.key)
+        val copy = finished.copyForNewView()
+        if (finished.isWithdrawn) remove(copy.key) else held[copy.key] = copy
+        return copy
+    }
+
+    private fun progressOf(offer: JSONObject): JSONObject =
+        JSONObject(offer.toString()).put("type", "progress").put("step", offer.step - 1)
 
     private fun remove(key: String) {
         held.remove(key)

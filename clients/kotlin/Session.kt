@@ -227,7 +227,7 @@ internal class Session(
     private fun applyResponse(response: JSONObject) { // C18, C20
         val entry = outbox.entries.find { it.getInt("ref") == response.optInt("ref") }
         if (response["type"] == "confirm") {
-            deliveries.confirm(response, isDismissal = entry?.get("type") == "dismiss")
+            deliveries.confirm(response, entry)
         } else if (response.optBoolean("retry")) {
             return connection.timers.set("resend", retryDelayMs()) { outbox.entries.forEach(connection::send) }
         } else {

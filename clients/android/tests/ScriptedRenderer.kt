@@ -12,6 +12,10 @@ internal class ScriptedRenderer : Display {
     private var isFinished = false
     var offer: JSONObject? = null
         private set
+
+    /** The latest `progress` message for the open view. */
+    var progress: JSONObject? = null
+        private set
     var isLocked = false
         private set
     var hasInput = false
@@ -25,6 +29,7 @@ internal class ScriptedRenderer : Display {
         view?.detach()
         view = next
         offer = null
+        progress = null
         isFinished = false
         isLocked = false
         hasInput = false
@@ -36,6 +41,7 @@ internal class ScriptedRenderer : Display {
         val parsed = JSONObject(message)
         when (parsed["type"]) {
             "offer" -> draw(parsed)
+            "progress" -> progress = parsed
             "unlock" -> isLocked = false
         }
     }
@@ -74,6 +80,6 @@ internal class ScriptedRenderer : Display {
         if (draft != null) post("draft", "draft" to draft)
     }
 
-    private fun post(type: String, vararg fields: Pair<String, Any?>) =
+    fun post(type: String, vararg fields: Pair<String, Any?>) =
         checkNotNull(view) { "no view is open" }.receive(jsonOf("type" to type, *fields))
 }

@@ -26,6 +26,12 @@ class ScriptedServer(private val thread: VirtualThread) : OkHttpClient() {
     val received = mutableListOf<JSONObject>()
     var closeFrames = 0
         private set
+
+    /** If set, another device has answered up to this step, and the confirms reject this device's data. */
+    var otherDeviceStep: Int? = null
+
+    /** While true, an ack or dismiss outside a hello waits for [confirmLatest]. */
+    var holdsConfirms = false
     val hasWaitingSocket: Boolean get() = socket?.isOpen == false
 
     override fun newCall(request: Request): Call = offline.newCall(request)
@@ -48,6 +54,8 @@ class ScriptedServer(private val thread: VirtualThread) : OkHttpClient() {
 
     fun pong(ref: Any?) = send(jsonOf("type" to "pong", "ref" to ref, "server_time" to thread.trueTimeMs))
 
+    fun confirmLatest() = send(confirm(received.last { it["type"] == "ack" || it["type"] == "dismiss" }))
+
     fun dropConnection() = checkNotNull(socket).let { it.listener.onFailure(it, IOException("reset"), null) }
 
     fun signOut() {
@@ -59,7 +67,7 @@ class ScriptedServer(private val thread: VirtualThread) : OkHttpClient() {
         received.add(message)
         when (message["type"]) {
             "hello" -> welcome(message)
-            "ack", "dismiss" -> send(confirm(message))
+            "ack", "dismiss" -> if (!holdsConfirms) send(confirm(message))
             "ping" -> if (!message.has("ref")) pong(null)
         }
     }
@@ -77,12 +85,16 @@ class ScriptedServer(private val thread: VirtualThread) : OkHttpClient() {
 
     private fun confirm(entry: JSONObject): JSONObject {
         val offer = offers.getValue(entry.getString("id"))
+        val confirm = entry.pick("id", "window", "ref").put("type", "confirm")
+        otherDeviceStep?.let {
+            return confirm.put("state", "in_progress").put("step", it).put("yours", false).put("stored", false)
+        }
         val state = when {
             entry["type"] == "dismiss" -> "dismissed"
             offer["settle_on"] == "shown" || entry.step == offer["steps"] -> "completed"
             else -> "shown"
         }
-        return entry.pick("id", "window", "ref").put("type", "confirm").put("state", state).put("yours", true)
+        return confirm.put("state", state).put("yours", true)
     }
 
     private inner class Socket(private val request: Request, val listener: WebSocketListener) : WebSocket {

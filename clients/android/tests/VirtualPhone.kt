@@ -17,10 +17,10 @@ internal class VirtualPhone : Store {
     private val errors = mutableListOf<String>()
     private val thread = VirtualThread()
     private val worker = Worker(thread, thread.clock) { code, message -> errors.add("$code: $message") }
-    private val renderer = ScriptedRenderer()
     private var scene = Scene("home")
     private var heldBack = listOf<String>()
     private var staleRef: Any? = null
+    val renderer = ScriptedRenderer()
     val server = ScriptedServer(thread)
     val views = UserViews("ann", { "token" }, Drafts(this, worker.report), worker, renderer) {
         Session("http://127.0.0.1", "ann", JSONObject(), this, worker, it, server)
@@ -79,7 +79,7 @@ internal class VirtualPhone : Store {
         val isSurvey = fields["kind"] == "survey"
         return message.put("window", "w")
             .put("step", fields.optInt("step", 1))
-            .put("steps", if (isSurvey) 2 else 1)
+            .put("steps", fields.optInt("steps", if (isSurvey) 2 else 1))
             .put("settle_on", fields.optString("settle_on", if (isSurvey) "completed" else "shown"))
             .put("priority", fields.optInt("priority", if (fields.optBoolean("urgent")) 100 else 0))
     }
