@@ -56,6 +56,37 @@ test("a survey resumes with its typed text after the WebView's process ends, and
   expect((await app.waitForDelivery("completed")).data).toMatchObject({ score: 9, reason: "Half a sent" });
 });
 
+for (const first of ["confirm", "progress"]) {
+  test(`merged answers at a lower step replace the view's own, if the ${first} comes first`, async () => {
+    const questions = ["First", "Second", "Third"].map((title) => ({ id: title.toLowerCase(), type: "text", title }));
+    await app.putCampaign({ payload: { kind: "survey", questions } });
+    app.render();
+    const { window } = await app.waitForDelivery("shown");
+    // The node gets no answers, so that the test can respond itself.
+    const acks = [];
+    const send = jest.spyOn(WebSocket.prototype, "send").mockImplementation((text) => {
+      acks.push(...[JSON.parse(text)].flat().filter(({ type }) => type === "ack"));
+    });
+    for (const title of ["First", "Second"]) {
+      const page = await app.showing(title);
+      await page.getByRole("textbox").fill("phone");
+      await tap(page, "Next");
+    }
+    const { ref } = await until("the second ack", () => acks.find(({ step }) => step === 2));
+    send.mockRestore();
+
+    const key = { id: app.user, window };
+    const confirm = { type: "confirm", ...key, step: 1, steps: 3, state: "in_progress", yours: false, settled: false, stored: false, at: 1, ref };
+    const progress = { type: "progress", ...key, step: 1, data: { first: "laptop" } };
+    proxy.inject(JSON.stringify(first === "confirm" ? [confirm, progress] : [progress, confirm]));
+    await until("the draft has the merged answer", () => app.keysWith("laptop").length);
+    const page = await app.showing("Third");
+    await page.getByRole("textbox").fill("phone");
+    await tap(page, "Send");
+    expect((await app.waitForDelivery("completed")).data).toMatchObject({ first: "laptop", second: "phone" });
+  });
+}
+
 test("a snoozed survey returns with its typed text", async () => {
   await app.putCampaign({ payload: SURVEY, snooze: "1s" });
   app.render();
