@@ -99,8 +99,8 @@ pub mod names {
     /// the reader is close to losing outcomes. {reader}
     pub const OUTCOME_READER_HELD_PERCENT: &str = "engage_outcome_reader_held_percent";
     /// Number of outcomes that a size limit evicted from the outcome feed before outcomes.keep had passed.
-    pub const LATE_RECORDS_EVICTED_TOTAL: &str = "engage_late_records_evicted_total";
     pub const OUTCOMES_EVICTED_TOTAL: &str = "engage_outcomes_evicted_total";
+    pub const LATE_RECORDS_EVICTED_TOTAL: &str = "engage_late_records_evicted_total";
     pub const VISITOR_OUTCOMES_REDUCED_TOTAL: &str = "engage_visitor_outcomes_reduced_total";
     /// Size of the stored responses of all shards, in bytes. The owner of shard 0 reports it, and other nodes report 0.
     pub const RESPONSES_BYTES: &str = "engage_responses_bytes";

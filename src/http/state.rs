@@ -14,9 +14,9 @@ pub(crate) use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::owners::Owners;
 use crate::interfaces::{Read, ReadError};
 use crate::ledger::model::ids::{ShardId, UserId};
+use crate::ledger::model::time::Millis;
 use crate::ledger::model::version::Version;
 use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
-use crate::ledger::model::time::Millis;
 use crate::ledger::{Applied, Command};
 use crate::protocol::api::publish::Notice;
 use crate::protocol::code::Code;
@@ -141,7 +141,9 @@ impl Api {
         if self.upgraded_shards.contains(&shard) {
             return Ok(Version::NEWEST);
         }
-        let TargetingReply::RuleVersion(version) = self.read.targeting(shard, &TargetingQuery::RuleVersion).await? else { return Err(ReadError) };
+        let TargetingReply::RuleVersion(version) = self.read.targeting(shard, &TargetingQuery::RuleVersion).await? else {
+            return Err(ReadError);
+        };
         if version == Version::NEWEST {
             self.upgraded_shards.insert(shard);
         }

@@ -2,11 +2,11 @@
 //!
 //! An `index` is the delivery's position in the user's replay buffer.
 
-use super::features::{
-    cap, checklists, deliveries, eligibility, event_values, experiments, follow_up, imports, lapse, moves, recording, requests, rounds, survey_answers, targeting,
-    test_delivery, triggers, unfinished, visitors,
-};
 use super::features::survey_answers::Combined;
+use super::features::{
+    cap, checklists, deliveries, eligibility, event_values, experiments, follow_up, imports, lapse, moves, recording, requests, rounds,
+    survey_answers, targeting, test_delivery, triggers, unfinished, visitors,
+};
 use super::model::effect::Offer;
 use super::model::reply::Confirm;
 use super::model::{Ack, Attach, DeviceId, EngagementId, LedgerTime, Payload, State};
@@ -114,7 +114,14 @@ pub(super) enum Amendment {
 
 /// Combines an ack with a survey's stored answers or a checklist's ticks, and drops data for which a visitor has no
 /// capacity.
-pub(super) fn before_ack(user: &User, context: &Context<'_>, delivery: &Delivery, device: &DeviceId, contact: Contact, ack: &Ack) -> Option<AmendedAck> {
+pub(super) fn before_ack(
+    user: &User,
+    context: &Context<'_>,
+    delivery: &Delivery,
+    device: &DeviceId,
+    contact: Contact,
+    ack: &Ack,
+) -> Option<AmendedAck> {
     if visitors::exceeds_limit(user, context, delivery, ack) {
         return Some(AmendedAck { ack: Ack { data: None, ..ack.clone() }, reason: Amendment::NoCapacity });
     }
@@ -132,7 +139,14 @@ pub(super) fn before_ack(user: &User, context: &Context<'_>, delivery: &Delivery
 }
 
 /// Tells the sender about the amendment.
-pub(super) fn after_amended_ack(user: &mut User, context: &mut Context<'_>, device: &DeviceId, sent: &Ack, amended: &AmendedAck, reply: &mut Confirm) {
+pub(super) fn after_amended_ack(
+    user: &mut User,
+    context: &mut Context<'_>,
+    device: &DeviceId,
+    sent: &Ack,
+    amended: &AmendedAck,
+    reply: &mut Confirm,
+) {
     match amended.reason {
         Amendment::Filled { is_sent_data } => reply.stored = sent.data.as_ref().map(|_| is_sent_data),
         _ if amended.ack.data.is_none() => reply.stored = Some(false),
@@ -142,7 +156,7 @@ pub(super) fn after_amended_ack(user: &mut User, context: &mut Context<'_>, devi
     match amended.reason {
         Amendment::LackedTicks => checklists::share_ticks(user, context, index),
         // The view has closed on that device, although the survey goes on.
-        Amendment::Filled { .. } if sent.is_dismiss => user.buffer.get_mut(index).release(device),
+        Amendment::Filled { .. } if user.buffer.get(index).is_closed_by(sent) => user.buffer.get_mut(index).release(device),
         _ => {}
     }
 }

@@ -103,7 +103,10 @@ mod tests {
         for text in [r#""\ud83d\ude00""#, r#""\\ud83d""#, r#""\u00e4\n""#, r#""\ä😀""#] {
             assert_eq!(well_formed(text), text);
         }
-        assert_eq!(well_formed(r#"["a\ud83d","\uDE00\ud83d\ud83d\ude00","\\\ud83d"]"#), r#"["a\ufffd","\ufffd\ufffd\ud83d\ude00","\\\ufffd"]"#);
+        assert_eq!(
+            well_formed(r#"["a\ud83d","\uDE00\ud83d\ud83d\ude00","\\\ud83d"]"#),
+            r#"["a\ufffd","\ufffd\ufffd\ud83d\ude00","\\\ufffd"]"#
+        );
     }
 
     #[test]

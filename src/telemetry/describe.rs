@@ -47,7 +47,10 @@ pub(super) const HELP: &[(&str, &str)] = &[
         names::OUTCOMES_TOTAL,
         "Number of outcomes of the commands that this process committed, by outcome. Only one node in a cluster counts each outcome.",
     ),
-    (names::LATE_RECORDS_EVICTED_TOTAL, "Number of records for late answers that a limit evicted before 30 days had passed. An answer to such a delivery is not stored."),
+    (
+        names::LATE_RECORDS_EVICTED_TOTAL,
+        "Number of records for late answers that a limit evicted before 30 days had passed. An answer to such a delivery is not stored.",
+    ),
     (names::OUTCOMES_EVICTED_TOTAL, "Number of outcomes that a size limit evicted from the outcome feed before outcomes.keep had passed."),
     (
         names::VISITOR_OUTCOMES_REDUCED_TOTAL,

@@ -26,7 +26,7 @@
 //! | [`undisturbed`] | `G8` |
 //! | [`acks_first`] | `G9` |
 //! | [`withdrawn`] | `G10` |
-//! | [`responses`] | `G11`, `G12` |
+//! | [`responses`] | `G11`, `G12`, `G16` |
 //! | [`variants`](rules::variants) | `G13` |
 //! | [`cap`](rules::cap) | `G14` |
 //! | `usage` | `S1` |
@@ -39,7 +39,7 @@
 //! | [`hooked`] | `webhook` |
 //! | [`replicas`] | `replicas agree` |
 //!
-//! Merged user IDs count as one user. See [`merged`]. Erased users are checked only for G11 and G12.
+//! Merged user IDs count as one user. See [`merged`]. Erased users are checked only for G11, G12 and G16.
 //!
 //! A publish or ack that got no response, or a 503, may or may not have taken effect. No rule assumes either result.
 //! Inconsistent entries are reported under the rule `history`, because a malformed history proves nothing.

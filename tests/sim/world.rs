@@ -43,11 +43,11 @@ use crate::workloads::cap;
 use crate::workloads::experiment;
 use crate::workloads::publisher;
 use crate::workloads::sign_ins;
-use crate::workloads::survey;
 use crate::workloads::triggers;
 use crate::workloads::visitors;
 use crate::workloads::webhook;
 use crate::workloads::{imports, requests};
+use crate::workloads::{survey, two_devices};
 
 /// The virtual time that each host runs per turn.
 const TICK: Duration = Duration::from_millis(2);
@@ -288,6 +288,7 @@ async fn run_workloads(context: Context, signals: Rc<Signals>, plan: Plan) {
     workloads.push(sign_ins::start(&context, seed ^ 0x7669_7369));
     if responses.has_survey {
         workloads.push(survey::start(&context, seed ^ 0x7375_7276));
+        workloads.push(two_devices::start(&context, seed ^ 0x7477_6f64));
     } else if seed % 2 == 1 {
         workloads.push(backups::start(&context, &plan));
     }

@@ -11,7 +11,6 @@ use std::time::Instant;
 use super::publish_conflicts::{self, Resolution};
 use super::publish_warnings;
 use super::responses::Published;
-use crate::protocol::api::flow::RequestedFlow;
 use crate::http::middleware::auth::Caller;
 use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
@@ -26,6 +25,7 @@ use crate::ledger::model::reply::{ExceededLimit, PublishReply, Reply, State};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::{Applied, Command};
 use crate::protocol::api::fields::BodyError;
+use crate::protocol::api::flow::RequestedFlow;
 use crate::protocol::api::publish::{Notice, Publish, WINDOW};
 use crate::protocol::code::Code;
 use crate::protocol::duration::{self, DAY};
@@ -208,7 +208,13 @@ impl Publisher<'_> {
     }
 
     /// Returns the final reply to a publish. That differs from `reply` only after a conflict.
-    async fn resolve_conflict(&self, user: &UserId, engagement: &Engagement, flow: RequestedFlow, reply: PublishReply) -> Result<PublishReply, Problem> {
+    async fn resolve_conflict(
+        &self,
+        user: &UserId,
+        engagement: &Engagement,
+        flow: RequestedFlow,
+        reply: PublishReply,
+    ) -> Result<PublishReply, Problem> {
         let PublishReply::Different { .. } = reply else { return Ok(reply) };
         match publish_conflicts::resolve(self.api, user, engagement, flow).await? {
             Resolution::Revision(engagement, _) if self.run == Run::Real => {
@@ -308,9 +314,7 @@ async fn check_offerable(api: &Api, user: &UserId, engagement: &Engagement) -> R
     let most = *WINDOW.end();
     if now.plus(most) <= not_before {
         let most = duration::format(most);
-        return Err(late(&format!(
-            "is more than {most} in the future; hint: publish it later"
-        )));
+        return Err(late(&format!("is more than {most} in the future; hint: publish it later")));
     }
     if engagement.ttl.is_some_and(|ttl| now.plus(ttl) <= not_before) {
         return Err(late("is after the end of the `ttl`; hint: the `ttl` starts at the publish, so increase or remove it"));

@@ -7,9 +7,9 @@ use utoipa::ToSchema;
 
 use super::webhooks::NewSecret;
 use crate::config::Secret;
-use crate::ledger::model::ids::SAMPLE_USER;
 use crate::http::problem::Problem;
 use crate::http::state::Api;
+use crate::ledger::model::ids::SAMPLE_USER;
 use crate::util::clock;
 
 /// A client token for the sample user.

@@ -7,7 +7,8 @@
 //! | Removed | Also the moves of its responses, which could be deleted until then |
 //!
 //! The sweep skips cold users, who own most of this data. A separate, slower scan therefore visits all users after a
-//! campaign is withdrawn, and after the responses' retention changes. In a nearly full ledger, it also evicts late records.
+//! campaign is withdrawn, and after the responses' retention changes. In a nearly full ledger, it also evicts late
+//! records.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,6 +1,5 @@
 //! Routes each command to the rule that decides it.
 
-use crate::ledger::user::ack::Carrier;
 use crate::ledger::audit::AuditEntry;
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::capacity::Capacity;
@@ -15,6 +14,7 @@ use crate::ledger::outcomes::readers::Reader;
 use crate::ledger::targeting::Identity;
 use crate::ledger::targeting::recorded::RecordedValues;
 use crate::ledger::targeting::trigger::Track;
+use crate::ledger::user::ack::Carrier;
 use crate::ledger::user::{Context, OutcomeSubject, User};
 
 impl Ledger {

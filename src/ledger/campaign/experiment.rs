@@ -93,7 +93,14 @@ impl Goal {
     /// Returns a trigger that matches the same events. Nodes test events against goals in this form.
     #[must_use]
     pub(crate) fn to_trigger(&self) -> Trigger {
-        Trigger { event: self.event.clone(), condition: self.condition.clone(), count: 1, delay: Millis(0), expires: self.within, waits_for_visit: false }
+        Trigger {
+            event: self.event.clone(),
+            condition: self.condition.clone(),
+            count: 1,
+            delay: Millis(0),
+            expires: self.within,
+            waits_for_visit: false,
+        }
     }
 
     /// Returns the end of the bucket in which an assignment's `within` passes.
@@ -143,8 +150,8 @@ pub(crate) struct Counters {
     recent: BTreeMap<LedgerTime, [Tally; VARIANTS_MAX]>,
 }
 
-/// The last edit of a variant's payload. Only the users who were assigned after it are compared, because the others have
-/// seen another version.
+/// The last edit of a variant's payload. Only the users who were assigned after it are compared, because the others
+/// have seen another version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Restart {
     at: LedgerTime,

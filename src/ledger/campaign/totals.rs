@@ -36,8 +36,8 @@ pub struct Totals {
 }
 
 /// `steps`, `missing` and `sample` are encoded as one list, with these markers before the last two. Each is empty under
-/// the rule versions that lack it, so older nodes never receive it. `impl_extensible!` does not apply, because the first
-/// field can be 0.
+/// the rule versions that lack it, so older nodes never receive it. `impl_extensible!` does not apply, because the
+/// first field can be 0.
 const MISSING_MARKER: i64 = i64::MIN;
 const SAMPLE_MARKER: i64 = i64::MIN + 1;
 

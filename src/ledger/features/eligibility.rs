@@ -5,9 +5,9 @@
 //! the campaign's quota is filled, and to a campaign whose start has moved into the future.
 
 use super::selection::Subject;
-use crate::ledger::model::engagement::CHECKLIST_KIND;
 use crate::ledger::campaign::Campaign;
 use crate::ledger::campaign::registry::{Campaigns, has_started};
+use crate::ledger::model::engagement::CHECKLIST_KIND;
 use crate::ledger::model::{Content, LedgerTime, Version, WithdrawReason};
 use crate::ledger::responses::stops::has_only_stops;
 use crate::ledger::user::state::buffer::ReplayBuffer;
@@ -90,7 +90,8 @@ pub(crate) fn is_postponed(context: &Context<'_>, delivery: &Delivery) -> bool {
 
 /// Returns whether the user is in the middle of the delivery. Messages and checklists have no steps to finish.
 fn may_be_finished_early(context: &Context<'_>, delivery: &Delivery) -> bool {
-    let has_steps = context.campaigns.of(&delivery.content).is_some_and(|stored| !stored.is_message() && !stored.has_kind(&[CHECKLIST_KIND]));
+    let has_steps =
+        context.campaigns.of(&delivery.content).is_some_and(|stored| !stored.is_message() && !stored.has_kind(&[CHECKLIST_KIND]));
     has_steps && delivery.may_be_on_screen() && delivery.is_begun(context.settings.version)
 }
 

@@ -49,7 +49,8 @@ impl EventValues {
         if user.buffer.of(&self.campaign).any(|delivery| delivery.window == self.window) {
             return NEVER;
         }
-        match user.settled.of(&self.campaign).find(|record| record.window == self.window) {
+        let mut records = user.settled.of(&self.campaign).chain(user.late_records.of(&self.campaign));
+        match records.find(|record| record.window == self.window) {
             Some(record) if record.takes_late_answers(campaigns, version) && !record.is_deleted() => {
                 campaigns.team.retention.map_or(NEVER, |retention| record.times.settled_at.plus(retention.period))
             }

@@ -286,8 +286,15 @@ fn with_latest_result(user: &User, campaign: &Campaign, subject: &Subject<'_>) -
         let is_over = import.blocks_until(campaign, subject.at).is_none();
         let outranks = |real: &CampaignResult| real.state == State::Completed || is_over && real.has_user_input() && real.at > import.at;
         // Its answers are unknown, like deleted ones.
-        let imported =
-            CampaignResult { state: State::Completed, at: import.at, answers: Vec::new(), seen: None, is_deleted: true, source: None, reached: None };
+        let imported = CampaignResult {
+            state: State::Completed,
+            at: import.at,
+            answers: Vec::new(),
+            seen: None,
+            is_deleted: true,
+            source: None,
+            reached: None,
+        };
         own.result = own.result.filter(outranks).or(Some(imported));
     }
     own

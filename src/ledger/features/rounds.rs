@@ -1,9 +1,9 @@
 //! Decides for how long a settled delivery keeps its campaign from the user, and when campaigns are evaluated again.
 
 use super::cap;
-use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::model::{EngagementId, LedgerTime, State, Version};
+use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::state::settled::{CampaignDelivery, Standing, Times};
 use crate::ledger::user::state::settled_records::SettledRecords;
 use crate::ledger::user::{Context, Delivery, Settled, User};

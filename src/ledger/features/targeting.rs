@@ -45,7 +45,8 @@ pub(crate) struct Targeting {
     pub visited_at: Option<LedgerTime>,
     #[serde(default)]
     pub event_values: Vec<EventValues>,
-    /// About when a user with attributes last connected or caused an event, if that was after `updated_at`. Otherwise 0.
+    /// About when a user with attributes last connected or caused an event, if that was after `updated_at`. Otherwise
+    /// 0.
     #[serde(default)]
     active_at: LedgerTime,
 }
@@ -246,5 +247,6 @@ const REMOVALS_RETENTION: Millis = Millis(30 * 24 * 3_600_000);
 /// The retention for an anonymous visitor. Most of them never return.
 const ANONYMOUS_RETENTION: Millis = Millis(30 * 24 * 3_600_000);
 
-/// How long attributes are kept after their last update or the user's last activity, and a trigger's count after its last event.
+/// How long attributes are kept after their last update or the user's last activity, and a trigger's count after its
+/// last event.
 const RETENTION: Millis = Millis(400 * 24 * 3_600_000);

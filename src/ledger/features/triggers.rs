@@ -87,7 +87,8 @@ impl Progress {
         }
     }
 
-    /// Counts an event that arrives at `at`. The user must not have an open delivery for which the trigger has fired. If it fires now, the campaign must be shown within `wait` after the delay.
+    /// Counts an event that arrives at `at`. The user must not have an open delivery for which the trigger has fired.
+    /// If it fires now, the campaign must be shown within `wait` after the delay.
     fn count_event(&mut self, trigger: &Trigger, wait: Millis, values: Option<&Attributes>, occurred_at: LedgerTime, at: LedgerTime) {
         (self.count, self.last_event_at) = (self.count.saturating_add(1), at);
         let is_recent = at.since(occurred_at) <= trigger.expires;

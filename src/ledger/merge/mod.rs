@@ -19,8 +19,6 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::ledger::model::Version;
-use crate::ledger::user::state::late_records::UnfinishedSurvey;
 use super::features::participation::Participation;
 use super::features::targeting::Targeting;
 use super::features::unfinished::{self, Unfinished};
@@ -35,6 +33,8 @@ use super::user::aliases::KeyAlias;
 use super::user::state::device::Devices;
 use super::user::state::profile::{GroupShown, Listing, Profile};
 use super::user::{Context, Delivery, Ending, Settled, Spread, User};
+use crate::ledger::model::Version;
+use crate::ledger::user::state::late_records::UnfinishedSurvey;
 
 /// Maximum number of items in one [`Part`].
 const PART_COUNT: usize = 64;
@@ -155,7 +155,12 @@ impl MergeItem {
             MergeItem::Unfinished { unfinished, .. } => unfinished.ticks.iter().map(String::len).sum(),
             MergeItem::Participation { participation, .. } => participation.moves.len() * ITEM_BYTES,
             MergeItem::UnfinishedSurvey(survey) => survey.bytes(),
-            MergeItem::Settled(_) | MergeItem::LateRecord(_) | MergeItem::Listing(_) | MergeItem::Shown(_) | MergeItem::Key(_) | MergeItem::Merge(_) => 0,
+            MergeItem::Settled(_)
+            | MergeItem::LateRecord(_)
+            | MergeItem::Listing(_)
+            | MergeItem::Shown(_)
+            | MergeItem::Key(_)
+            | MergeItem::Merge(_) => 0,
         };
         ITEM_BYTES + texts
     }
@@ -340,7 +345,13 @@ fn restore_untransferred(user: &mut User, taken: usize) {
             MergeItem::Participation { participation, .. } => {
                 user.participations.update(participation.campaign_number, |own| *own = participation)
             }
-            MergeItem::Settled(_) | MergeItem::Shown(_) | MergeItem::Key(_) | MergeItem::Targeting(_) | MergeItem::Unfinished { .. } | MergeItem::LateRecord(_) | MergeItem::UnfinishedSurvey(_) => {}
+            MergeItem::Settled(_)
+            | MergeItem::Shown(_)
+            | MergeItem::Key(_)
+            | MergeItem::Targeting(_)
+            | MergeItem::Unfinished { .. }
+            | MergeItem::LateRecord(_)
+            | MergeItem::UnfinishedSurvey(_) => {}
         }
     }
 }

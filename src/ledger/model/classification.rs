@@ -4,8 +4,8 @@ use super::command::{Attach, By, Command, ImportChange};
 use super::ids::UserId;
 use super::version::Version;
 use crate::ledger::campaign::{CampaignSpec, Change};
-use crate::ledger::merge::MergeStep;
 use crate::ledger::features::writes::Identify;
+use crate::ledger::merge::MergeStep;
 use crate::ledger::targeting::Identity;
 use crate::ledger::targeting::trigger::Track;
 

@@ -52,7 +52,8 @@ impl Version {
         self >= Version::FOURTEENTH
     }
 
-    /// A later start hides a campaign that was shown, and a later end repeats the messages that expired with the old one.
+    /// A later start hides a campaign that was shown, and a later end repeats the messages that expired with the old
+    /// one.
     pub(crate) fn follows_schedule_edits(self) -> bool {
         self >= Version::FOURTEENTH
     }

@@ -75,7 +75,9 @@ pub(crate) struct Unlisted {
 pub(crate) fn unlisted(json: &str, names: &[String]) -> Vec<Unlisted> {
     let (templates, mut found) = (Templates::scan(json), Vec::new());
     for template in templates.all.iter().filter(|template| templates.usage(template) != Usage::Setting) {
-        for Placeholder { name, fallback, .. } in placeholders(&template.text, Usage::Text, |name| !names.iter().any(|listed| listed == name)) {
+        for Placeholder { name, fallback, .. } in
+            placeholders(&template.text, Usage::Text, |name| !names.iter().any(|listed| listed == name))
+        {
             found.push(Unlisted { field: template.field(), name: name.to_owned(), has_fallback: !fallback.is_empty() });
         }
     }

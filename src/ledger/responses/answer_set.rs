@@ -1,8 +1,8 @@
 //! Combines the answers that a device sends for a built-in survey with the stored ones.
 //!
 //! A response has one revision, but its answers can come from several. An answer that would mean something else in the
-//! response's revision has its own revision in its key. If `q1` changes from five stars to an NPS while a user is on the
-//! second question, the response is `{"q1@1": 5, "why": "…"}`. Devices get the plain keys, and send them back.
+//! response's revision has its own revision in its key. If `q1` changes from five stars to an NPS while a user is on
+//! the second question, the response is `{"q1@1": 5, "why": "…"}`. Devices get the plain keys, and send them back.
 //!
 //! The ledger stores the results, so changing these rules needs a new rule version.
 

@@ -242,7 +242,10 @@ impl QuestionMap {
         let origin = Origin::from(record);
         let is_comment = |name: &str| match self.questions_seen(&origin) {
             [] => !name.starts_with('$'),
-            _ => self.seen(&origin).flat_map(|own| &self.layouts[own.layout].questions).any(|question| question.has_comment_in(json::split_key(name).0)),
+            _ => self
+                .seen(&origin)
+                .flat_map(|own| &self.layouts[own.layout].questions)
+                .any(|question| question.has_comment_in(json::split_key(name).0)),
         };
         let answers = json::fields(&data.0).into_iter().filter(|(Text(name), _)| is_comment(name));
         topics.find_in(&answers.filter_map(|(_, answer)| serde_json::from_str(answer.get()).ok()).collect::<Vec<_>>())
@@ -331,13 +334,14 @@ impl QuestionMap {
         let fields = json::fields(data);
         let mut answers = self.answers(origin, &fields);
         self.add_earlier_answers(origin, &fields, &mut answers);
-        let field = |(Text(name), value): &(Text<'_>, &RawValue)| match answers.iter().find(|known| known.question.id == json::split_key(name).0) {
-            Some(answered) => {
-                let key = Value::from(self.questions[answered.target.question].key.as_str());
-                format!("{key}:{}", self.selected_keys(answered).map_or_else(|| value.to_string(), |keys| keys.to_string()))
-            }
-            None => format!("{}:{value}", Value::from(&**name)),
-        };
+        let field =
+            |(Text(name), value): &(Text<'_>, &RawValue)| match answers.iter().find(|known| known.question.id == json::split_key(name).0) {
+                Some(answered) => {
+                    let key = Value::from(self.questions[answered.target.question].key.as_str());
+                    format!("{key}:{}", self.selected_keys(answered).map_or_else(|| value.to_string(), |keys| keys.to_string()))
+                }
+                None => format!("{}:{value}", Value::from(&**name)),
+            };
         Cow::Owned(format!("{{{}}}", fields.iter().map(field).collect::<Vec<_>>().join(",")).into_bytes())
     }
 

@@ -240,10 +240,15 @@ pub(crate) fn earlier_answers(ids: &[String], data: &Payload) -> Vec<(String, at
     let is_selected = |key: &str| matches!(json::split_key(key), (id, Some(_)) if ids.iter().any(|known| known == id));
     let fields = json::fields(&data.0).into_iter().filter(|(Text(key), _)| is_selected(key)).take(ids.len());
     let small = fields.filter(|(_, answer)| answer.get().len() <= CHOICE_MAX_BYTES);
-    small.filter_map(|(Text(key), answer)| Some((key.into_owned(), attributes::Value::from_json(&serde_json::from_str(answer.get()).ok()?)?))).collect()
+    small
+        .filter_map(|(Text(key), answer)| {
+            Some((key.into_owned(), attributes::Value::from_json(&serde_json::from_str(answer.get()).ok()?)?))
+        })
+        .collect()
 }
 
-/// Returns the index of the question that follows an answer, or the number of questions at the end. It never leads back.
+/// Returns the index of the question that follows an answer, or the number of questions at the end. It never leads
+/// back.
 pub(super) fn following(questions: &[Question], index: usize, answer: Answer) -> usize {
     match questions[index].branch_for(answer) {
         Some("end") => questions.len(),

@@ -2,12 +2,12 @@
 
 use serde::Serialize;
 
-use crate::ledger::user::state::late_records::LateRecords;
 use crate::ledger::features::participation::Participations;
 use crate::ledger::features::targeting::Targeting;
 use crate::ledger::model::{LedgerTime, Version, WindowId};
 use crate::ledger::user::User;
 use crate::ledger::user::state::evaluated_change::EvaluatedChange;
+use crate::ledger::user::state::late_records::LateRecords;
 use crate::ledger::user::state::profile::Profile;
 
 /// Serializes the user fields added after rule version 1. Writes nothing for rule version 1.

@@ -15,7 +15,6 @@ use super::encoding::{DecodedUserExtension, FieldsOfVersion8, UserExtension, enc
 use super::notes::Notes;
 use super::sign_outs::ErasedSignOuts;
 use super::store::{KnownUser, Store};
-use crate::ledger::user::state::late_records::LateRecords;
 use crate::ledger::apply::cleanup::Cleanup;
 use crate::ledger::audit::AuditLog;
 use crate::ledger::campaign::collection::Collection;
@@ -32,6 +31,7 @@ use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::outcomes::readers::Readers;
 use crate::ledger::outcomes::segment::Segment;
 use crate::ledger::user::User;
+use crate::ledger::user::state::late_records::LateRecords;
 
 /// The snapshot format of rule version 1. Each later rule version adds one to the format number.
 const FIRST_FORMAT: u16 = 3;

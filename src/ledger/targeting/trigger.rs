@@ -24,7 +24,8 @@ pub struct Trigger {
     pub delay: Millis,
     /// The time after the delay within which the campaign must be shown.
     pub expires: Millis,
-    /// Whether `expires` is the default, so that a publisher's event waits [`VISIT_WAIT`] for a user who is not in the app.
+    /// Whether `expires` is the default, so that a publisher's event waits [`VISIT_WAIT`] for a user who is not in the
+    /// app.
     #[serde(default)]
     pub waits_for_visit: bool,
 }

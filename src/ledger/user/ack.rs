@@ -112,7 +112,8 @@ impl User {
         let delivery = self.buffer.get(index);
         for holder in delivery.holders() {
             if let Some(connection) = self.devices.connection_to_notify(&holder.device, by) {
-                let (id, window, step, data) = (delivery.id(), delivery.window, u32::from(delivery.step), hooks::data_for_device(context, delivery));
+                let (id, window, step, data) =
+                    (delivery.id(), delivery.window, u32::from(delivery.step), hooks::data_for_device(context, delivery));
                 context.send(connection, Action::Progress { id, window, step, data });
             }
         }

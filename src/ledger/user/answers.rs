@@ -123,7 +123,8 @@ impl Delivery {
         let is_source = self.source.as_ref().map_or_else(|| !self.is_advanced_by_another(device), |source| source.device == *device);
         let is_current = is_further || is_source || self.is_held_by(device) || self.data().is_none() || mutant!(StaleDataWins);
         // A checklist's data has had the stored ticks added.
-        let accepted = ack.data.as_ref().filter(|_| is_current || context.keeps_ticks_of(self) || hooks::was_offered_answers(context, self, device));
+        let accepted =
+            ack.data.as_ref().filter(|_| is_current || context.keeps_ticks_of(self) || hooks::was_offered_answers(context, self, device));
         let revision = match accepted {
             Some(data) if is_further || self.data() != Some(data) => {
                 self.set_data(data);
@@ -134,6 +135,11 @@ impl Delivery {
         };
         self.source = Some(Box::new(DataSource::new(device, step.max(self.step), revision)));
         accepted.is_some()
+    }
+
+    /// Returns whether a device has closed its view when it sends this ack.
+    pub(crate) fn is_closed_by(&self, ack: &Ack) -> bool {
+        ack.is_dismiss || ack.step == u32::from(self.content.steps())
     }
 
     /// Like [`Delivery::accept_data`], for data that includes the stored answers and so cannot be stale.

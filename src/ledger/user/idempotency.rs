@@ -88,7 +88,8 @@ impl User {
         match engagement.window {
             Some(length) => Window::open(context.next_window(), context.at, length),
             None if version.delivery_shares_session_window() => session,
-            // The delivery gets a full window length from now or from its `not_before`, but its key uses the current session window's ID.
+            // The delivery gets a full window length from now or from its `not_before`, but its key uses the current
+            // session window's ID.
             None => {
                 // A session window opened under a longer `window_length` can outlast this delivery's record. Using its
                 // ID would allow the same key to be issued twice.

@@ -15,7 +15,8 @@ use crate::ledger::model::{Ack, DeviceId, Key, Scope, State, Version};
 use crate::ledger::outcomes::outcome::OutcomeKind;
 
 impl Settled {
-    /// Returns whether late answers apply: the delivery was not completed or reset, nor its campaign deleted or archived.
+    /// Returns whether late answers apply: the delivery was not completed or reset, nor its campaign deleted or
+    /// archived.
     pub(crate) fn takes_late_answers(&self, campaigns: &Campaigns, version: Version) -> bool {
         let campaign = campaigns.get(&self.id).filter(|campaign| campaign.keeps_user_state());
         let has_campaign =

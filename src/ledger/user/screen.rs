@@ -126,9 +126,9 @@ impl User {
         if delivery.is_waiting(context.at) || delivery.is_overdue(context.at) || self.is_group_on_screen(delivery) {
             return false;
         }
-        // The view has closed, although its dismissal did not end the delivery.
-        let is_dismissed = attach.acks.iter().any(|ack| ack.is_dismiss && delivery.is_key(&ack.key(), &attach.device));
-        if is_dismissed && context.settings.version.protects_survey_answers() {
+        // The view has closed, although its dismissal or last step did not end the delivery.
+        let is_closed = attach.acks.iter().any(|ack| delivery.is_closed_by(ack) && delivery.is_key(&ack.key(), &attach.device));
+        if is_closed && context.settings.version.protects_survey_answers() {
             return false;
         }
         // A view that is open outlasts its request.
@@ -185,7 +185,11 @@ fn send_progress_if_behind(
     let has_added_ticks = context.settings.version.keeps_ticks() && delivery.source.is_none() && delivery.data().is_some();
     let may_lack_ticks = has_added_ticks || delivery.has_data_from_another(device);
     let lacks_merged_answers = delivery.source.as_ref().is_some_and(|source| source.is_merged && !source.is_known_to(device));
-    if is_behind || may_lack_answers || lacks_merged_answers || may_lack_ticks && context.campaigns.is_checklist(&delivery.content, context.settings.version) {
+    if is_behind
+        || may_lack_answers
+        || lacks_merged_answers
+        || may_lack_ticks && context.campaigns.is_checklist(&delivery.content, context.settings.version)
+    {
         let (id, data) = (delivery.id(), hooks::data_for_device(context, delivery));
         context.send(*connection, Action::Progress { id, window: delivery.window, step, data });
     }

@@ -31,7 +31,8 @@ impl User {
         hooks::on_ending(self, context, delivery, ending);
         let device = ending.by.as_ref().map(|by| &by.device);
         // The answers of an erased user, or to a removed campaign, must not reach the outcome log.
-        let is_removed = context.settings.version.clears_removed_campaigns() && delivery.content.campaign().is_some_and(|number| context.campaigns.is_removed(number));
+        let is_removed = context.settings.version.clears_removed_campaigns()
+            && delivery.content.campaign().is_some_and(|number| context.campaigns.is_removed(number));
         let data = delivery.data().filter(|_| ending.reason != Some(Reason::UserForgotten) && !is_removed).cloned();
         let about = OutcomeSubject { reason: ending.reason, data, ..OutcomeSubject::delivery(delivery, device) };
         if mutant!(OutcomeTwice) {

@@ -185,7 +185,8 @@ pub(super) fn engagement_of(
         Purpose::Publish { .. } => requested.of_publish(view, revision),
         Purpose::Campaign => requested.of_campaign(view),
     };
-    let misfits = |view: kinds::BuiltInView| if purpose == Purpose::Campaign { view.in_campaign(steps) } else { view }.misfits(steps, settle_on);
+    let misfits =
+        |view: kinds::BuiltInView| if purpose == Purpose::Campaign { view.in_campaign(steps) } else { view }.misfits(steps, settle_on);
     let mut warnings = kind.map_or(Vec::new(), |read| read.map_or_else(|faults| faults, misfits));
     if let (Purpose::Campaign, Some(Fault { field, must })) = (purpose, warnings.first()) {
         return Err(BodyError::bad(field, must));
@@ -243,8 +244,8 @@ pub(super) fn engagement_of(
     Ok((engagement, warnings))
 }
 
-/// The fingerprint of a direct publish leaves out what its flow takes from the payload. Stored fingerprints were computed
-/// that way, and a retry has to match them.
+/// The fingerprint of a direct publish leaves out what its flow takes from the payload. Stored fingerprints were
+/// computed that way, and a retry has to match them.
 fn publish_fingerprint(engagement: &Engagement, requested: RequestedFlow, payload: &Value) -> u64 {
     fingerprint(&requested.without_view().apply_to(engagement), payload)
 }
@@ -270,7 +271,9 @@ pub(crate) fn equivalent_forms(engagement: &Engagement, link_schemes: &[String])
         None | Some(LedgerTime(0)) => vec![None, Some(LedgerTime(0))],
         start => vec![start],
     };
-    let requests = [None, Some(flow.steps)].into_iter().flat_map(|steps| [None, Some(flow.settle_on)].map(|settle_on| RequestedFlow { steps, settle_on }));
+    let requests = [None, Some(flow.steps)]
+        .into_iter()
+        .flat_map(|steps| [None, Some(flow.settle_on)].map(|settle_on| RequestedFlow { steps, settle_on }));
     let mut fingerprints = BTreeSet::new();
     for requested in requests.filter(|requested| requested.of_publish(view, engagement.revision) == flow) {
         for &not_before in &starts {

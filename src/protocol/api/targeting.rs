@@ -7,7 +7,6 @@ use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 
 use super::fields::{BodyError, Fields, text_of};
-use crate::protocol::json::well_formed;
 use crate::ledger::campaign::options::ROLLOUT_ALL;
 use crate::ledger::campaign::{Audience, CampaignSpec};
 use crate::ledger::model::ids::{EventId, EventName};
@@ -17,6 +16,7 @@ use crate::ledger::targeting::condition::{CONDITION_MAX_BYTES, Condition, Condit
 use crate::ledger::targeting::recorded::EVENT_PREFIX;
 use crate::ledger::targeting::trigger::{Event, Trigger};
 use crate::protocol::duration::DAY;
+use crate::protocol::json::well_formed;
 use crate::protocol::kinds::Fault;
 
 /// Maximum size of the properties of an event from a publisher.
@@ -202,9 +202,8 @@ pub fn event(body: &[u8]) -> Result<Event, BodyError> {
                 must: format!("must not exceed {PROPERTIES_MAX_BYTES} bytes"),
             });
         }
-        Some(text) => {
-            serde_json::from_str(&well_formed(text)).map_err(|error| BodyError::bad("properties", format!("must be a JSON object: {error}")))?
-        }
+        Some(text) => serde_json::from_str(&well_formed(text))
+            .map_err(|error| BodyError::bad("properties", format!("must be a JSON object: {error}")))?,
     };
     Ok(Event {
         name: fields.id("event", EventName::parse)?,

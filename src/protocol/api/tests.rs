@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::bulk::{BulkPublish, ITEMS_MAX, Item};
 use super::campaign;
 use super::fields::{BodyError, Fields};
-use super::publish::{Publish, equivalent_form};
+use super::publish::{Publish, equivalent_forms};
 use crate::ledger::model::engagement::{Engagement, PAYLOAD_MAX_BYTES, Scope, SettleOn, Targets};
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::time::{LedgerTime, Millis};
@@ -188,9 +188,40 @@ fn campaign_accepts_zero_start_but_not_zero_end() {
 #[test]
 fn zero_and_absent_not_before_convert_both_ways() {
     let (zero, none) = (accepted(&json!({"not_before": 0})), accepted(&json!({})));
-    assert_eq!(equivalent_form(&zero).as_ref(), Some(&none));
-    assert_eq!(equivalent_form(&none), Some(zero));
-    assert_eq!(equivalent_form(&accepted(&json!({"not_before": 1_700_000_000_000_u64}))), None);
+    assert_eq!(other_fingerprints(&zero), [none.fingerprint]);
+    assert_eq!(other_fingerprints(&none), [zero.fingerprint]);
+    assert_eq!(other_fingerprints(&accepted(&json!({"not_before": 1_700_000_000_000_u64}))), [0; 0]);
+}
+
+fn other_fingerprints(engagement: &Engagement) -> Vec<u64> {
+    equivalent_forms(engagement, &[]).iter().map(|form| form.fingerprint).collect()
+}
+
+#[test]
+fn direct_publish_derives_its_flow_from_a_built_in_view() {
+    let modal = |buttons: Value| json!({"kind": "modal", "title": "Approve?", "buttons": buttons});
+    let question = |id: &str| json!({"id": id, "type": "text", "title": "Why?"});
+    let survey = json!({"kind": "survey", "questions": [question("a"), question("b")]});
+    let cases = [
+        (json!({"payload": modal(json!([{"text": "Yes"}, {"text": "Docs", "href": "/docs"}]))}), (1, SettleOn::Completed)),
+        (json!({"payload": modal(json!([{"text": "No", "does": "dismiss"}, {"text": "Docs", "href": "/docs"}]))}), (1, SettleOn::Shown)),
+        (json!({"payload": modal(json!([]))}), (1, SettleOn::Shown)),
+        (json!({"payload": modal(json!([])), "revision": 1}), (1, SettleOn::Completed)),
+        (json!({"payload": modal(json!([{"text": "Yes"}])), "settle_on": "shown"}), (1, SettleOn::Shown)),
+        (json!({"payload": survey}), (2, SettleOn::Completed)),
+        (json!({"payload": survey, "steps": 1}), (1, SettleOn::Completed)),
+        (json!({"payload": {"kind": "survey", "questions": "ours"}, "revision": 1}), (1, SettleOn::Shown)),
+    ];
+    for (fields, expected) in cases {
+        let engagement = accepted(&fields);
+        assert_eq!((engagement.steps, engagement.settle_on), expected, "{fields}");
+    }
+    // Rule version 13 stored the first of these for a publish without either field.
+    let derived = accepted(&json!({"payload": survey}));
+    assert_eq!(derived.fingerprint, accepted(&json!({"payload": survey, "steps": 1, "settle_on": "shown"})).fingerprint);
+    let explicit = accepted(&json!({"payload": survey, "steps": 2}));
+    assert!(other_fingerprints(&derived).contains(&explicit.fingerprint));
+    assert!(other_fingerprints(&explicit).contains(&derived.fingerprint));
 }
 
 #[test]

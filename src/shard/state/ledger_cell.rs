@@ -137,7 +137,8 @@ impl LedgerCell {
     fn apply_command(&self, ledger: &mut Ledger, command: Command, at: LedgerTime, losses: &mut Losses) -> Applied {
         let first_sequence = ledger.response_sequence() + 1;
         let applied = ledger.apply(command, at);
-        let StorageEffects { responses, has_erased, evicted_outcomes, reduced_outcomes, evicted_late_records } = ledger.take_storage_effects();
+        let StorageEffects { responses, has_erased, evicted_outcomes, reduced_outcomes, evicted_late_records } =
+            ledger.take_storage_effects();
         if !responses.is_empty() {
             self.response_changes().extend((first_sequence..).zip(responses));
         }

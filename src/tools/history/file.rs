@@ -183,6 +183,7 @@ fn renumber(what: &mut Event, process: u16) -> Result<(), u64> {
         | Event::Erased { .. }
         | Event::DeleteResponse { .. }
         | Event::ResponseDeleted { .. }
+        | Event::Survey { .. }
         | Event::Trigger { .. }
         | Event::Track { .. }
         | Event::Tracked { .. }

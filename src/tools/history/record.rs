@@ -359,6 +359,9 @@ pub enum Event {
     ResponseDeleted {
         key: Key,
     },
+    Survey {
+        campaign: String,
+    },
     Trigger {
         campaign: String,
         count: usize,
@@ -494,6 +497,7 @@ impl Event {
             Event::Erased { .. } => "erased",
             Event::DeleteResponse { .. } => "delete_response",
             Event::ResponseDeleted { .. } => "response_deleted",
+            Event::Survey { .. } => "survey",
             Event::Trigger { .. } => "trigger",
             Event::Track { .. } => "track",
             Event::Tracked { .. } => "tracked",

@@ -91,7 +91,10 @@ pub fn about<'a>(entries: &'a [Entry], violation: &Violation) -> Vec<&'a Entry> 
         | Event::Export { id }
         | Event::Exported { id } => *id == key.id,
         Event::Erase { user } | Event::Erased { user } => *user == key.user,
-        Event::Trigger { campaign, .. } | Event::Requestable { campaign, .. } | Event::Imported { campaign, .. } => *campaign == key.id,
+        Event::Survey { campaign }
+        | Event::Trigger { campaign, .. }
+        | Event::Requestable { campaign, .. }
+        | Event::Imported { campaign, .. } => *campaign == key.id,
         Event::Track { campaign, user, .. } | Event::Tracked { campaign, user, .. } | Event::Variant { campaign, user, .. } => {
             names(user, campaign)
         }

@@ -206,3 +206,28 @@ fn invalid_history_condition_names_its_path() {
         assert_eq!(Condition::parse_audience(&json!({"$campaign": operand}).to_string()).unwrap_err().path, format!(".$campaign{path}"));
     }
 }
+
+#[test]
+fn user_who_saw_a_campaign_still_has_after_its_end() {
+    let has_seen = json!({"state": {"$in": ["shown", "in_progress", "completed", "dismissed"]}});
+    for (step, expected_count) in [(None, 0), (Some(0), 1), (Some(1), 1)] {
+        let mut harness = surveyed();
+        step.inspect(|step| drop(harness.ack("phone", "nps", *step)));
+        change(&mut harness, Change::End);
+        harness.advance(HOUR);
+        merge(&mut harness);
+        restart(&mut harness);
+        assert_eq!(estimate(&harness, &has_seen), expected_count, "{step:?}");
+        assert_eq!(estimate(&harness, &json!({"state": {"$eq": "withdrawn"}})), 1);
+        assert_eq!(estimate(&harness, &json!({"state": {"$ne": "withdrawn"}})), 0);
+    }
+}
+
+#[test]
+fn campaign_that_an_unfinished_one_names_cannot_be_deleted() {
+    let mut harness = surveyed();
+    follow(&mut harness, &json!({"state": "completed"}));
+    assert_eq!(change(&mut harness, Change::TakeBack), Reply::Campaign(CampaignReply::InUse));
+    harness.apply(Command::ChangeCampaign { id: engagement("help").id, change: Change::End });
+    assert!(matches!(change(&mut harness, Change::TakeBack), Reply::Campaign(CampaignReply::Changed(_))));
+}

@@ -34,7 +34,14 @@ pub const DAY: u64 = 24 * HOUR;
 type Step = fn(&mut Harness);
 
 pub fn trigger(count: u32, delay_ms: u64) -> Trigger {
-    Trigger { event: EventName::parse("checkout").unwrap(), condition: None, count, delay: Millis(delay_ms), expires: Millis(HOUR), waits_for_visit: false }
+    Trigger {
+        event: EventName::parse("checkout").unwrap(),
+        condition: None,
+        count,
+        delay: Millis(delay_ms),
+        expires: Millis(HOUR),
+        waits_for_visit: false,
+    }
 }
 
 pub fn triggered(count: u32, delay_ms: u64) -> CampaignSpec {
@@ -415,4 +422,35 @@ fn import_leaves_no_users_to_pack() {
     });
     assert!(harness.ledger.next_due() > Some(LedgerTime(harness.now)), "{:?}", harness.ledger.next_due());
     assert_eq!(attributes(&harness), json!({"seats": 1_999}));
+}
+
+#[test]
+fn attributes_of_an_active_user_do_not_expire() {
+    let mut harness = Harness::new();
+    patch(&mut harness, &json!({"plan": "pro"}));
+    harness.advance(300 * DAY);
+    harness.attach("phone");
+    harness.close("phone");
+    restart(&mut harness);
+    harness.advance(399 * DAY);
+    assert_eq!(attributes(&harness), json!({"plan": "pro"}));
+    harness.advance(2 * DAY);
+    assert_eq!(attributes(&harness), json!({}));
+}
+
+#[test]
+fn default_trigger_waits_for_an_absent_user_after_a_publishers_event() {
+    // A client's event has the time at which its token was issued.
+    for (waits_for_visit, issued_at, days, is_offered) in
+        [(true, 0, 6, true), (true, 0, 8, false), (true, 1, 1, false), (false, 0, 1, false)]
+    {
+        let mut harness = Harness::new();
+        let trigger = Trigger { waits_for_visit, ..trigger(1, 0) };
+        let evaluations = vec![Evaluation { trigger: trigger.fingerprint(), is_match: true }];
+        put(&mut harness, with(CampaignOptions { trigger: Some(trigger), ..CampaignOptions::default() }));
+        send(&mut harness, Track { issued_at, evaluations, ..event(1) });
+        restart(&mut harness);
+        harness.advance(days * DAY);
+        assert_eq!(harness.attach("phone").contains(&OFFER[0].to_owned()), is_offered, "{waits_for_visit} {issued_at} {days}");
+    }
 }

@@ -26,7 +26,7 @@ use proptest::prelude::*;
 use serde_json::json;
 
 use crate::audience::targeting::{change, event, explain, patch, restart, send, trigger};
-use crate::campaign::campaigns::{id, nps, put};
+use crate::campaign::campaigns::{edited, id, nps, put};
 use crate::delivery::merges::{merge, merge_between, merge_from, step, user};
 use crate::harness::*;
 use crate::seeded::seeded;
@@ -332,6 +332,20 @@ fn updates_and_tests_carry_personal_values() {
     assert_eq!(sums(&harness), [1, 0, 0, 0, 0]);
 }
 
+#[test]
+fn unlisted_placeholder_gets_its_fallback_and_never_the_attribute() {
+    let mut harness = assigned("ann", nps());
+    patch(&mut harness, &json!({"first_name": "Ann"}));
+    put(&mut harness, edited(r#"{"kind":"survey","title":"Hi {{first_name|there}}, write {{name}}"}"#, 2));
+    let test = Command::Test { user: user("ann"), campaign: id() };
+    let offers = harness
+        .apply(test)
+        .effects
+        .into_iter()
+        .find_map(|effect| if let Action::Offer(offer) = effect.action { Some(offer) } else { None });
+    assert_eq!(offers.unwrap().values.unwrap().0, [("first_name".to_owned(), None)]);
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 48, ..seeded() })]
 
@@ -370,4 +384,25 @@ proptest! {
             prop_assert!(counts(&harness).iter().all(|arm| [arm.shown, arm.matured].iter().all(|count| (0..=arm.assigned).contains(count))));
         }
     }
+}
+
+#[test]
+fn edit_of_a_variant_compares_only_later_users() {
+    let mut spec = experiment([0, 1, 0]);
+    let mut harness = assigned("ann", spec.clone());
+    harness.advance(3 * HOUR);
+    spec.options.name = Some("Renamed".to_owned());
+    put(&mut harness, spec.clone());
+    assert_eq!(sums(&harness), [1, 0, 0, 1, 0]);
+    spec.options.variants[1].payload = Some(Payload("[2]".into()));
+    put(&mut harness, spec);
+    harness.advance(1);
+    harness.user = user("bob");
+    harness.attach("laptop");
+    send(&mut harness, event(1));
+    restart(&mut harness);
+    harness.advance(3 * HOUR);
+    assert_eq!(sums(&harness), [2, 0, 1, 1, 1]);
+    harness.apply(Command::Forget { user: user("ann") });
+    assert_eq!(sums(&harness)[3..], [1, 1]);
 }

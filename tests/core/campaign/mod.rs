@@ -5,6 +5,8 @@ pub mod experiments;
 mod archives;
 mod cap;
 mod quotas;
+mod schedules;
+mod sample_user;
 mod requests;
 mod once_per_person;
 mod imports;

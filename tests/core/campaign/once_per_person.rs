@@ -254,6 +254,23 @@ fn completed_campaign_ticks_its_item_and_stays_completed_until_archived() {
 }
 
 #[test]
+fn checklist_omits_an_item_whose_campaign_has_ended_unless_it_is_ticked() {
+    for is_ticked in [false, true] {
+        let mut harness = with_checklist();
+        if is_ticked {
+            harness.request("phone", "tour");
+            harness.ack("phone", "tour", 3);
+        }
+        change(&mut harness, "tour", Change::End);
+        harness.advance(HOUR);
+        harness.close("phone");
+        let effects = harness.apply(Command::Attach { user: harness.user.clone(), attach: harness.hello("phone") }).effects;
+        let offer = effects.into_iter().find_map(|effect| if let Action::Offer(offer) = effect.action { Some(offer) } else { None });
+        assert_eq!(text(Some(&offer.unwrap().payload)).contains("tour"), is_ticked);
+    }
+}
+
+#[test]
 fn attribute_ticks_its_item_from_rule_version_11() {
     for (version, expected) in [(Version::TENTH, &[][..]), (Version::NEWEST, &[r#"{"a":true}"#])] {
         let mut spec = nps();

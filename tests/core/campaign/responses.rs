@@ -330,3 +330,23 @@ fn closing_changes_the_time_only_with_new_data() {
         }
     }
 }
+
+#[test]
+fn answers_leave_the_feed_with_their_removed_campaign() {
+    let mut harness = respondent(Version::NEWEST);
+    answer(&mut harness, 1, "4");
+    harness.publish(tour("other", 1));
+    harness.ack_with("phone", harness.build_ack("other", 1, Some("7")));
+    let answers = |harness: &Harness| {
+        let feed = harness.ledger.outcomes();
+        let outcomes = feed.after(feed.before_oldest(), usize::MAX).unwrap();
+        outcomes.iter().map(|(_, outcome)| text(outcome.data.as_ref())).collect::<String>()
+    };
+    let CampaignReply::Changed(deleted) = change(&mut harness, "nps", Change::TakeBack) else { panic!("the campaign was not deleted") };
+    harness.advance(HOUR);
+    assert!(answers(&harness).contains('4'));
+    harness.apply(Command::DropCampaign { id: deleted.id().clone(), number: deleted.number });
+    reload(&mut harness);
+    harness.advance(0);
+    assert!(!answers(&harness).contains('4') && answers(&harness).contains('7'), "{}", answers(&harness));
+}

@@ -6,6 +6,8 @@ mod states;
 mod limits;
 mod groups;
 mod offline;
+mod late_records;
+mod survey_answers;
 mod outcomes;
 pub mod merges;
 mod timing;

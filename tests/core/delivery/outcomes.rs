@@ -173,6 +173,21 @@ fn small_feed_reports_high_usage_before_it_evicts() {
 }
 
 #[test]
+fn repeated_offers_never_evict_an_answer() {
+    let mut harness = Harness::with_settings(Settings { outcomes_bytes_max: 16 * 1024, ..Settings::default() });
+    harness.publish(tour("nps", 3));
+    harness.attach("phone");
+    harness.ack_with("phone", harness.build_ack("nps", 1, Some("[9]")));
+    harness.bulk(|harness| {
+        for _ in 0..3_000 {
+            harness.close("phone");
+            harness.attach("phone");
+        }
+    });
+    assert!(harness.outcomes().contains(&"step nps on phone".to_owned()));
+}
+
+#[test]
 fn repeated_offers_can_be_omitted() {
     for (version, omits_repeated_offers, expected_count) in
         [(Version::NEWEST, false, 3), (Version::NEWEST, true, 1), (Version::NINTH, true, 3)]

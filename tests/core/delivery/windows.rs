@@ -117,7 +117,7 @@ fn late_ack_returns_expired_until_the_record_is_removed() {
     harness.attach("phone");
     harness.advance(25 * HOUR);
     assert_eq!(confirmed(&harness.ack("phone", "tour", 3).0), "Expired 0/3");
-    harness.advance(5 * HOUR);
+    harness.advance(31 * 24 * HOUR);
     assert_eq!(confirmed(&harness.ack("phone", "tour", 3).0), "unknown");
 }
 

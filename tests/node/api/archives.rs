@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use crate::nodes::{common, dedicated};
 use crate::support::api::{Api, ApiResponse};
+use crate::support::device::Device;
 use crate::support::survey::{Survey, columns};
 use crate::support::{fresh, wait};
 
@@ -123,8 +124,11 @@ async fn eviction_spares_results_and_never_goes_silently() {
         created["warnings"].to_string()
     };
     let run_all = async |numbers| stream::iter(numbers).map(|number: u32| run(format!("c{number}"))).buffer_unordered(8).count().await;
-    run("oldest".to_owned()).await;
-    run_all(2..899).await;
+    run("experiment".to_owned()).await;
+    create(&api, "oldest", json!({"audience": "everyone"})).await;
+    Device::connect(&node, "ann", "phone").await.expect("offer").await;
+    end(&api, "oldest").await;
+    run_all(3..899).await;
     assert_eq!(run("c899".to_owned()).await, "null");
     assert!(run("c900".to_owned()).await.contains("900 of 1024 campaigns"));
     run_all(901..1_024).await;
@@ -136,4 +140,6 @@ async fn eviction_spares_results_and_never_goes_silently() {
     api.get("/v1/campaigns/oldest").await.ok(200);
     assert!(create(&api, "second", listed()).await["warnings"].to_string().contains("`oldest` is evicted"));
     assert!(has_audit_entry(&api, "campaign.evict", "oldest").await);
+    let third = json!({"engagement": {"payload": 1}, "audience": "listed"});
+    api.send(api.request(reqwest::Method::PUT, "/v1/campaigns/third").json(&third)).await.problem(409, "too_many");
 }

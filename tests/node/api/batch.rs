@@ -356,3 +356,11 @@ async fn anonymous_visitors_cannot_stop_deliveries() {
     assert_eq!(device.expect("offer").await["id"], "news");
     api.queue_plain("bob", "receipt").await;
 }
+
+#[tokio::test]
+async fn half_an_emoji_spoils_only_itself() {
+    let user = fresh("user");
+    let batch = format!(r#"{{"batch": [{{"type": "identify", "userId": "{user}", "traits": {{"plan": "pro", "name": "Ann \ud83d"}}}}]}}"#);
+    post(common(), "gzip", gzip(batch.as_bytes())).await.ok(200);
+    assert_eq!(attributes(common(), &user).await, json!({"plan": "pro", "name": "Ann \u{fffd}"}));
+}

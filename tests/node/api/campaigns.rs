@@ -245,25 +245,48 @@ async fn not_before_schedules_the_campaign_and_can_be_removed() {
 }
 
 #[tokio::test]
-async fn omitting_a_passed_end_warns_of_the_restart() {
+async fn omitting_a_passed_end_does_not_restart_the_campaign() {
     let (api, id) = (Api::publisher(common()), fresh("campaign"));
-    let save = async |query: &str, ends_at: Option<i64>| {
+    let save = async |query: &str, ends_at: Option<Value>| {
         let mut spec = for_tag(&id, &json!({"payload": 1}));
-        spec["ends_at"] = json!(ends_at.map(|seconds| seconds * 1_000));
+        ends_at.into_iter().for_each(|ends_at| spec["ends_at"] = ends_at);
         let saved = put(&api, &format!("{id}{query}"), &spec).await.json();
-        json!([saved["state"], saved["warnings"].to_string().contains("`ends_at` is left out")])
+        saved["code"].as_str().or(saved["state"].as_str()).expect("a problem or a campaign").to_owned()
     };
-    let (past, future) = (Some(seconds_from_now(-3_600)), Some(seconds_from_now(3_600)));
-    assert_eq!(save("", future).await, json!(["running", false]));
-    assert_eq!(save("", None).await, json!(["running", false]));
-    assert_eq!(save("", past).await, json!(["ended", false]));
-    assert_eq!(save("?dry_run=true", future).await, json!(["running", false]));
-    assert_eq!(save("?dry_run=true", None).await, json!(["running", true]));
-    assert_eq!(save("", None).await, json!(["running", true]));
+    let in_seconds = |seconds| Some(json!(seconds_from_now(seconds) * 1_000));
+    assert_eq!(save("", in_seconds(3_600)).await, "running");
+    assert_eq!(save("", None).await, "running");
+    assert_eq!(save("", in_seconds(-3_600)).await, "ended");
+    assert_eq!(save("?dry_run=true", in_seconds(3_600)).await, "running");
+    assert_eq!(save("?dry_run=true", None).await, "campaign_ended");
+    assert_eq!(save("", None).await, "campaign_ended");
+    assert_eq!(save("", Some(Value::Null)).await, "running");
 
-    assert_eq!(save("", past).await, json!(["ended", false]));
+    assert_eq!(save("", in_seconds(-3_600)).await, "ended");
     api.delete(&format!("/v1/campaigns/{id}")).await.ok(200);
-    assert_eq!(save("", None).await, json!(["running", false]));
+    assert_eq!(save("", None).await, "running");
+}
+
+#[tokio::test]
+async fn campaign_that_a_follow_up_names_cannot_be_deleted() {
+    let (api, id, copy) = (Api::publisher(common()), fresh("campaign"), fresh("copy"));
+    put(&api, &id, &for_tag(&id, &json!({"payload": 1}))).await.ok(201);
+    let audience = json!({"match": {"$campaign": {"id": id, "match": {"state": "dismissed"}}}});
+    put(&api, &copy, &json!({"engagement": {"payload": 1}, "audience": audience})).await.ok(201);
+    let problem = api.delete(&format!("/v1/campaigns/{id}")).await.problem(409, "in_use");
+    assert!(problem["detail"].to_string().contains(&copy), "{problem}");
+    for id in [copy, id] {
+        api.delete(&format!("/v1/campaigns/{id}")).await.ok(200);
+    }
+}
+
+#[tokio::test]
+async fn definition_keeps_the_default_expiry_of_a_trigger() {
+    let (api, id) = (Api::publisher(common()), fresh("campaign"));
+    for trigger in [json!({"event": id}), json!({"event": id, "expires": "1h"})] {
+        put(&api, &id, &json!({"engagement": {"payload": 1}, "audience": "listed", "trigger": trigger})).await;
+        assert_eq!(api.get(&format!("/v1/campaigns/{id}/definition")).await.ok(200)["trigger"]["expires"], trigger["expires"]);
+    }
 }
 
 #[tokio::test]
@@ -279,8 +302,9 @@ async fn stop_after_ends_the_campaign() {
     let has_ended = || async { (api.get(&format!("/v1/campaigns/{id}")).await.ok(200)["ended_by"] == "stop_after").then_some(()) };
     wait::until("the campaign ends", has_ended).await;
     connect_tagged(&fresh("bob"), "phone", &id).await.expect("caught_up").await;
+    assert_eq!(put(&api, &id, &for_tag(&id, &json!({"payload": 2}))).await.problem(409, "campaign_ended")["field"], "stop_after");
     spec["stop_after"] = Value::Null;
-    assert!(put(&api, &id, &spec).await.ok(200)["warnings"].to_string().contains("`stop_after` is left out"));
+    assert_eq!(put(&api, &id, &spec).await.ok(200)["state"], "running");
 }
 
 #[tokio::test]

@@ -86,7 +86,7 @@ async fn item_warns_if_its_campaign_has_a_narrower_audience() {
 }
 
 #[tokio::test]
-async fn withdrawing_a_requested_campaign_names_its_checklists() {
+async fn deleting_a_requested_campaign_names_its_checklists() {
     let tour = start_survey().await;
     let requesting = |id: &str| checklist(&json!([{"id": "tour", "text": "Take the tour", "request": id}]));
     let (plain, in_variant, ended, unrelated) = (start_survey().await, start_survey().await, start_survey().await, start_survey().await);
@@ -99,17 +99,13 @@ async fn withdrawing_a_requested_campaign_names_its_checklists() {
     spec["variants"] = json!([{"id": "a", "weight": 1}, {"id": "b", "weight": 1, "payload": requesting(&tour.id)}]);
     in_variant.put(&spec).await.ok(200);
 
-    assert!(tour.patch(&json!({"paused": true})).await.ok(200)["warnings"].is_null());
-    for (response, effect) in [
-        (tour.patch(&json!({"ended": true})).await, "only users who have already completed"),
-        (tour.patch(&json!({"archived": true})).await, "no more ticks"),
-        (tour.delete().await, "no more ticks"),
-    ] {
-        let warnings = response.ok(200)["warnings"].take();
-        assert_eq!(warnings.as_array().map(Vec::len), Some(2), "{warnings}");
-        for expected in [&format!("`{}`", plain.id), &format!("`{}`", in_variant.id), effect] {
-            assert!(warnings.to_string().contains(expected), "{warnings}");
-        }
+    for change in ["paused", "ended", "archived"] {
+        assert!(tour.patch(&json!({change: true})).await.ok(200)["warnings"].is_null());
+    }
+    let warnings = tour.delete().await.ok(200)["warnings"].take();
+    assert_eq!(warnings.as_array().map(Vec::len), Some(2), "{warnings}");
+    for checklist in [&plain, &in_variant] {
+        assert!(warnings.to_string().contains(&format!("`{}`", checklist.id)), "{warnings}");
     }
     assert!(plain.delete().await.ok(200)["warnings"].is_null());
 }

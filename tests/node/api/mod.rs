@@ -28,6 +28,7 @@ mod revisions;
 mod rust_client;
 mod roles;
 mod self_signed;
+mod sample_user;
 mod settings;
 mod span_export;
 mod summary;

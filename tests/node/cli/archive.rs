@@ -73,7 +73,7 @@ async fn archiving_the_named_campaign_restores_deliveries() {
     for user in &users {
         api.until_disconnected(user).await;
     }
-    campaign(&node, &["end", "old", "--keep-results"]);
+    campaign(&node, &["end", "old"]);
     let mut connected = Device::connect(&node, "ann", "phone").await;
     connected.expect("caught_up").await;
 

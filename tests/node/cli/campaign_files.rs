@@ -23,13 +23,27 @@ pub(super) fn status(node: &Node, id: &str) -> Value {
 }
 
 #[test]
+fn put_launches_a_draft_only_if_its_file_asks_for_that() {
+    let (node, directory) = (dedicated(&[]), tempfile::tempdir().unwrap());
+    campaign(&node, &["put", "news", "--payload", "1", "--everyone", "--draft"]);
+    let edited = try_campaign(&node, &["put", "news", "--payload", PAYLOAD, "--everyone"]);
+    assert!(edited.stderr.contains("still a draft"), "{}", edited.stderr);
+    let file = directory.path().join("news.json");
+    for (extra, state) in [("", "draft"), (r#", "draft": false"#, "running"), ("", "running")] {
+        std::fs::write(&file, format!(r#"{{"engagement": {{"payload": {PAYLOAD}}}, "audience": "everyone"{extra}}}"#)).unwrap();
+        campaign(&node, &["put", "news", "--file", file.to_str().unwrap()]);
+        assert_eq!(status(&node, "news")["state"], state);
+    }
+}
+
+#[test]
 fn files_move_campaigns_between_clusters() {
     let (staging, production, directory) = (dedicated(&[]), dedicated(&[]), tempfile::tempdir().unwrap());
     let dir = directory.path().to_str().unwrap();
     for id in ["news", "../a b", "old"] {
         campaign(&staging, &["put", id, "--payload", PAYLOAD, "--everyone", "--again"]);
     }
-    campaign(&staging, &["end", "old", "--keep-results"]);
+    campaign(&staging, &["end", "old"]);
     campaign(&staging, &["export", dir]);
     assert_eq!(campaign(&staging, &["diff", dir, "--check"]), "../a b: unchanged\nnews: unchanged\n");
     assert_eq!(try_campaign(&production, &["diff", dir, "--check"]).code, 1);
@@ -69,7 +83,7 @@ fn apply_never_deletes_resumes_or_repeats() {
     }
     std::fs::remove_file(directory.path().join("unlisted.json")).unwrap();
     campaign(&node, &["delete", "deleted"]);
-    campaign(&node, &["end", "ended", "--keep-results"]);
+    campaign(&node, &["end", "ended"]);
     campaign(&node, &["pause", "paused"]);
 
     let applied = try_campaign(&node, &["apply", dir]);

@@ -102,7 +102,7 @@ fn campaign_payload_is_stored_verbatim() {
         against_common(&[&["campaign", "put", &id], given].concat(), PUBLISH_KEY).succeeds();
         let shown = against_common(&["campaign", "show", &id, "--json"], PUBLISH_KEY).stdout;
         assert!(shown.contains(&format!("\"payload\":{VERBATIM_PAYLOAD}")) && shown.contains("\"created_at\":"), "{shown}");
-        against_common(&["campaign", "end", &id], PUBLISH_KEY).succeeds();
+        against_common(&["campaign", "delete", &id], PUBLISH_KEY).succeeds();
     }
 }
 

@@ -73,20 +73,22 @@ fn invalid_ranges_are_usage_errors() {
 }
 
 #[tokio::test]
-async fn ending_can_keep_the_results() {
+async fn ending_keeps_the_results() {
     let (id, _) = answered_survey().await;
-    let ended = parsed(&campaign(&["end", &id, "--keep-results", "--json"], PUBLISH_KEY));
-    assert_eq!((&ended["state"], &ended["deleted_at"]), (&json!("ended"), &Value::Null));
+    for options in [&[][..], &["--keep-results", "--yes"]] {
+        let ended = parsed(&campaign(&[&["end", &id, "--json"], options].concat(), PUBLISH_KEY));
+        assert_eq!((&ended["state"], &ended["deleted_at"]), (&json!("ended"), &Value::Null));
+    }
     campaign(&["summary", &id], READ_KEY);
     assert!(campaign(&["show", &id], READ_KEY).stdout.contains("responses 1"));
     assert!(campaign(&["delete", &id], PUBLISH_KEY).stdout.contains("deleted at"));
 }
 
 #[tokio::test]
-async fn plain_end_deletes_and_frees_the_id() {
+async fn delete_frees_the_id() {
     let (id, _) = answered_survey().await;
-    let ended = campaign(&["end", &id], PUBLISH_KEY);
-    assert!(ended.stderr.contains("engage campaign responses"), "{}", ended.stderr);
+    let deleted = campaign(&["delete", &id], PUBLISH_KEY);
+    assert!(deleted.stderr.contains("engage campaign responses"), "{}", deleted.stderr);
     let list = campaign(&["list"], READ_KEY).stdout;
     assert!(list.lines().any(|line| line.starts_with(&format!("{id} ")) && line.ends_with("deleted")), "{list}");
     let again = campaign(&["put", &id, "--payload", "{}", "--listed"], PUBLISH_KEY);
@@ -94,20 +96,20 @@ async fn plain_end_deletes_and_frees_the_id() {
 }
 
 #[tokio::test]
-async fn plain_end_asks_on_a_terminal_if_there_are_responses() {
-    let end = |id: &str, options: &[&str], answer: &str| {
-        run_on_terminal(&[&["campaign", "end", id, "--url", &common().url(), "--key", PUBLISH_KEY], options].concat(), answer)
+async fn delete_asks_on_a_terminal_if_there_are_responses() {
+    let delete = |id: &str, options: &[&str], answer: &str| {
+        run_on_terminal(&[&["campaign", "delete", id, "--url", &common().url(), "--key", PUBLISH_KEY], options].concat(), answer)
     };
     let (id, _) = answered_survey().await;
-    let declined = end(&id, &[], "\n");
+    let declined = delete(&id, &[], "\n");
     assert!(declined.code == 1 && declined.stdout.contains("its 1 response."), "{}", declined.stdout);
     assert_eq!(parsed(&campaign(&["show", &id, "--json"], READ_KEY))["state"], "running");
-    assert!(end(&id, &[], "y\n").stdout.contains("deleted at"));
+    assert!(delete(&id, &[], "y\n").stdout.contains("deleted at"));
 
     let unanswered = fresh("campaign");
     campaign(&["put", &unanswered, "--payload", SURVEY, "--listed"], PUBLISH_KEY);
-    for ended in [end(&unanswered, &[], ""), end(&answered_survey().await.0, &["--yes"], "")] {
-        assert!(ended.code == 0 && ended.stdout.contains("warning: the campaign is deleted"), "{}", ended.stdout);
+    for deleted in [delete(&unanswered, &[], ""), delete(&answered_survey().await.0, &["--yes"], "")] {
+        assert!(deleted.code == 0 && deleted.stdout.contains("deleted at"), "{}", deleted.stdout);
     }
 }
 

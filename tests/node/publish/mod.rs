@@ -2,6 +2,7 @@
 
 mod accepted;
 mod bulk;
+mod derived;
 mod dry_run;
 mod ids;
 mod notices;

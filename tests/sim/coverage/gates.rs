@@ -38,6 +38,7 @@ pub const PATHS: &[(&str, u64)] = &[
     ("reinstalled", 5),
     ("overlapped", 5),
     ("resumed", 20),
+    ("unseen_answer_kept", 20),
     ("offered_elsewhere", 20),
     ("confirm_of_another", 5),
     ("error_unavailable", 1),

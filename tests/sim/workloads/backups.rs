@@ -119,7 +119,7 @@ impl Worker {
             })
             .await;
         let delivery = self.caller.read(&get(&format!("/v1/users/{user}/engagements/{ID}"))).await?;
-        let ack = PostedAck { key: Key::of(user, &parse_json(&delivery))?, step: Some(1), data: json!({"by": user}) };
+        let ack = PostedAck { device: "browser", key: Key::of(user, &parse_json(&delivery))?, step: Some(1), data: json!({"by": user}) };
         let response = ack.post(&self.context, &mut self.caller).await.ok()?;
         (parse_json(&response)[0]["state"] == "completed").then_some(ack.data)
     }

@@ -8,6 +8,7 @@ pub mod imports;
 pub mod sign_ins;
 pub mod visitors;
 pub mod survey;
+pub mod two_devices;
 pub mod triggers;
 pub mod experiment;
 pub mod backups;

@@ -8,9 +8,11 @@ use crate::context::Context;
 use crate::network::client_net::{Lost, Request, Response, token};
 use crate::workloads::caller::{Caller, is_retryable, parse_json};
 
-/// An ack or a dismiss from the only device of `key.user`.
+/// An ack or a dismiss from a device of `key.user`.
 pub struct PostedAck {
     pub key: Key,
+    /// Tells the user's devices apart.
+    pub device: &'static str,
     /// `None` for a dismiss.
     pub step: Option<u64>,
     pub data: Value,
@@ -18,11 +20,11 @@ pub struct PostedAck {
 
 impl PostedAck {
     fn device(&self) -> String {
-        format!("browser-of-{}", self.key.user)
+        format!("{}-of-{}", self.device, self.key.user)
     }
 
     pub fn request(&self) -> Request {
-        let PostedAck { key, step, data } = self;
+        let PostedAck { key, step, data, .. } = self;
         let message = match step {
             Some(step) => json!({"type": "ack", "id": key.id, "window": key.window, "step": step, "data": data, "ref": 1}),
             None => json!({"type": "dismiss", "id": key.id, "window": key.window, "data": data, "ref": 1}),

@@ -112,7 +112,7 @@ impl AnonymousUser {
 
     /// Completes an engagement under the anonymous ID.
     async fn complete(&mut self, key: &Key) {
-        let ack = PostedAck { key: key.clone(), step: Some(1), data: Value::Null };
+        let ack = PostedAck { device: "browser", key: key.clone(), step: Some(1), data: Value::Null };
         let request = ack.request();
         loop {
             let response = ack.post(&self.context, &mut self.caller).await;

@@ -64,7 +64,7 @@ impl Survey {
             users.push(self.respond(format!("respondent-{number}")).await);
             if self.rng.random_bool(0.6) {
                 let user = users.swap_remove(self.rng.random_range(0..users.len()));
-                self.erase(&user).await;
+                erase(&self.context, &mut self.caller, &user).await;
             }
             export::attempt(&self.context, &mut self.caller, ID).await;
         }
@@ -80,7 +80,7 @@ impl Survey {
         }
         export::require(&self.context, &mut self.caller, ID).await;
         for user in users {
-            self.erase(&user).await;
+            erase(&self.context, &mut self.caller, &user).await;
         }
         export::require(&self.context, &mut self.caller, ID).await;
     }
@@ -99,7 +99,7 @@ impl Survey {
                 step += 1;
             }
             let data = json!({"n": number, "text": "x".repeat(self.rng.random_range(TEXT_BYTES))});
-            let ack = PostedAck { key: key.clone(), step: self.rng.random_bool(0.9).then_some(step), data };
+            let ack = PostedAck { device: "browser", key: key.clone(), step: self.rng.random_bool(0.9).then_some(step), data };
             // A failed attempt is not retried, so that the history has acks with an unknown result.
             if ack.post(&self.context, &mut self.caller).await.is_err() {
                 coverage::count("answer_unconfirmed");
@@ -119,7 +119,7 @@ impl Survey {
     async fn answer_late(&mut self, users: &mut [String]) {
         for user in users {
             let Some(mut key) = self.keys.remove(user.as_str()) else { continue };
-            let ack = PostedAck { key: key.clone(), step: Some(STEPS), data: json!({"late": self.context.now_us()}) };
+            let ack = PostedAck { device: "browser", key: key.clone(), step: Some(STEPS), data: json!({"late": self.context.now_us()}) };
             if let Ok(response) = ack.post(&self.context, &mut self.caller).await {
                 let message = &parse_json(&response)[0];
                 coverage::add("archived_ack_confirmed", u64::from(message["type"] == "confirm"));
@@ -172,11 +172,11 @@ impl Survey {
             self.context.record(Event::ResponseDeleted { key: key.clone() });
         }
     }
+}
 
-    async fn erase(&mut self, user: &str) {
-        self.context.record(Event::Erase { user: user.to_owned() });
-        if self.caller.retry_until_success(&Request { method: "DELETE", path: format!("/v1/users/{user}"), body: None }).await {
-            self.context.record(Event::Erased { user: user.to_owned() });
-        }
+pub async fn erase(context: &Context, caller: &mut Caller, user: &str) {
+    context.record(Event::Erase { user: user.to_owned() });
+    if caller.retry_until_success(&Request { method: "DELETE", path: format!("/v1/users/{user}"), body: None }).await {
+        context.record(Event::Erased { user: user.to_owned() });
     }
 }

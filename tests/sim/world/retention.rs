@@ -105,7 +105,7 @@ impl World {
         self.wait_until("the answer is stored", TIMEOUT_MS, |world| {
             let delivery = parse_json(&world.call(get(&format!("/v1/users/{user}/engagements/{ID}")))?);
             let key = Key::of(user, &delivery).ok_or_else(|| format!("{user} has no delivery: {delivery}"))?;
-            world.call(PostedAck { key, step: Some(1), data: json!({"by": user}) }.request())?;
+            world.call(PostedAck { device: "browser", key, step: Some(1), data: json!({"by": user}) }.request())?;
             world.has_response(user)
         })
     }

@@ -49,7 +49,8 @@ export function openView(
   onRemoved: () => void,
 ): OpenView {
   const saved = initial.draft;
-  // The host may not have applied the draft's latest steps to its offer. But an answer that differs is another device's.
+  // The host may not have applied the draft's latest steps to its offer. But an answer that differs is another
+  // device's.
   const hasOtherAnswers = Object.keys(changedAnswers(copyOf(saved?.data), copyOf(initial.data))).length > 0;
   const isAhead = saved && !hasOtherAnswers && Math.min(saved.step, initial.steps) > initial.step;
   let offer: Offer = isAhead ? { ...initial, step: saved.step, data: saved.data } : initial;

@@ -10,11 +10,11 @@ use serde_json::value::RawValue;
 use serde_json::{Number, Value};
 use utoipa::ToSchema;
 
-use crate::ledger::targeting::trigger::Trigger;
 use crate::ledger::campaign::CampaignSpec;
 use crate::ledger::campaign::experiment::{Goal, Variant};
 use crate::ledger::campaign::options::{CampaignOptions, OnRequest};
 use crate::ledger::model::engagement::{SettleOn, Targets};
+use crate::ledger::targeting::trigger::Trigger;
 use crate::protocol::api::publish::{FOREVER, campaign_defaults};
 use crate::protocol::duration;
 

@@ -2,11 +2,11 @@
 
 use serde_json::Value;
 
-use crate::ledger::model::ids::VariantId;
 use crate::interfaces::{Read, ReadError};
 use crate::ledger::campaign::registry::CampaignView;
 use crate::ledger::campaign::{Audience, CampaignSpec};
 use crate::ledger::model::engagement::Engagement;
+use crate::ledger::model::ids::VariantId;
 use crate::ledger::responses::filter::ANSWER_PREFIX;
 use crate::ledger::responses::pairing::{LayoutChange, LayoutWarning};
 use crate::ledger::responses::question_map::QuestionMap;

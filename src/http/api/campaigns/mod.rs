@@ -95,7 +95,13 @@ pub(crate) fn to_problem(api: &Api, error: CampaignError) -> Problem {
 }
 
 /// Applies a change other than an edit, and responds with the campaign.
-async fn apply(api: &Api, campaigns: &Campaigns, request: &HttpRequest, id: &EngagementId, change: Change) -> Result<HttpResponse, Problem> {
+async fn apply(
+    api: &Api,
+    campaigns: &Campaigns,
+    request: &HttpRequest,
+    id: &EngagementId,
+    change: Change,
+) -> Result<HttpResponse, Problem> {
     let view = match campaigns.change(id, change).await {
         Ok((_, view)) => view,
         Err(error @ CampaignError::InUse) => {
@@ -158,7 +164,8 @@ pub(crate) async fn patch(
 /// Delete a campaign
 ///
 /// Once the response is sent, the campaign is no longer offered, and it is withdrawn from all devices. Its results are
-/// removed after `outcomes.keep`, and its answers then leave the outcome feed too. To keep them, end the campaign with PATCH instead. Idempotent.
+/// removed after `outcomes.keep`, and its answers then leave the outcome feed too. To keep them, end the campaign with
+/// PATCH instead. Idempotent.
 #[utoipa::path(
     delete, path = "/v1/campaigns/{id}", tag = "campaigns", operation_id = "deleteCampaign",
     params(schemas::CampaignPath),

@@ -8,10 +8,10 @@ use crate::ledger::campaign::revisions::Edit;
 use crate::ledger::campaign::{Campaign, CampaignSpec, CampaignState, Change, Fixed};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
-use crate::protocol::code::Code;
-use crate::util::clock;
 use crate::protocol::api::campaign;
+use crate::protocol::code::Code;
 use crate::services::campaigns::{CampaignError, Campaigns, HOME, PutOutcome};
+use crate::util::clock;
 use crate::util::rng::rng;
 
 use super::bodies::CampaignBody;
@@ -31,8 +31,8 @@ use crate::http::state::Api;
 /// The response is sent once all shards have applied the change. Repeating the last PUT changes nothing. A PUT to a
 /// deleted campaign creates a new campaign, which is offered to all of its users again. This removes the deleted
 /// campaign's responses and returns a warning. To restart a campaign that has reached `ends_at` or `stop_after`,
-/// raise that limit or set it to `null`. An edit can add questions to a survey, and nobody is asked again. If it omits `steps`, they follow
-/// from the payload until the first offer or assignment, and stay unchanged afterwards.
+/// raise that limit or set it to `null`. An edit can add questions to a survey, and nobody is asked again. If it omits
+/// `steps`, they follow from the payload until the first offer or assignment, and stay unchanged afterwards.
 #[utoipa::path(
     put, path = "/v1/campaigns/{id}", tag = "campaigns", operation_id = "putCampaign",
     params(
@@ -67,7 +67,8 @@ pub async fn put(
     let edited = before.as_ref().filter(|before| !before.campaign.is_deleted());
     if let Some(before) = edited {
         campaign::inherit_tuning(&body, &mut spec, before.campaign.spec());
-        check_restart(&body, &before.campaign, &spec).map_err(|problem| if run == Run::Dry { problem.with("dry_run", true) } else { problem })?;
+        check_restart(&body, &before.campaign, &spec)
+            .map_err(|problem| if run == Run::Dry { problem.with("dry_run", true) } else { problem })?;
     }
     if let Some(trigger) = spec.options.trigger.as_mut().filter(|trigger| trigger.waits_for_visit) {
         trigger.waits_for_visit = api.rules(HOME).await? >= Version::WAITING_TRIGGERS;
@@ -110,9 +111,12 @@ fn check_restart(body: &[u8], stored: &Campaign, spec: &CampaignSpec) -> Result<
         return Ok(());
     }
     let limits = [("ends_at", has_passed(stored.spec())), ("stop_after", is_at_quota)];
-    let Some((field, _)) = limits.into_iter().find(|(field, is_reached)| *is_reached && !campaign::has_field(body, field)) else { return Ok(()) };
+    let Some((field, _)) = limits.into_iter().find(|(field, is_reached)| *is_reached && !campaign::has_field(body, field)) else {
+        return Ok(());
+    };
     let hint = "repeat its value to keep the campaign ended; to restart it, raise the value or set it to null";
-    Err(Problem::new(Code::CampaignEnded, format!("the campaign has reached its `{field}`, which this edit omits; hint: {hint}")).field(field))
+    Err(Problem::new(Code::CampaignEnded, format!("the campaign has reached its `{field}`, which this edit omits; hint: {hint}"))
+        .field(field))
 }
 
 /// Launch a draft

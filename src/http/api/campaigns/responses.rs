@@ -145,7 +145,8 @@ impl Layout {
     async fn rows(&self, responses: &[Response], included: &Included) -> Result<Bytes, ReadError> {
         // Only a row that marks a duplicate may hold one.
         let has_flags = matches!(self, Layout::Lines | Layout::Fields(ResponseColumns { has_flags: true, .. }));
-        let rows = responses.iter().zip(included.values(responses).await?).filter(|(response, _)| has_flags || !response.record.is_superseded);
+        let rows =
+            responses.iter().zip(included.values(responses).await?).filter(|(response, _)| has_flags || !response.record.is_superseded);
         let cell = |value: Value| Cell::text(&items(&value).iter().map(plain).collect::<Vec<_>>().join(", "));
         let join = |row: Vec<Cell>, values: Vec<Value>| row.into_iter().chain(values.into_iter().map(cell));
         Ok(match self {

@@ -199,6 +199,11 @@ impl Parser {
         }
         let node = |(key, operand): (&String, &Json)| match key.as_str() {
             "$not" => under(key, self.attribute(name, operand, level + 1).map(not)),
+            // The state of a delivery that was seen and has ended is a list, which `$eq` would never match.
+            "$eq" | "$ne" if self.purpose == Purpose::History && name == "state" && operand.is_string() => {
+                let is_in = operator(name, "$in", &Json::from([operand.clone()]));
+                under(key, if key == "$eq" { is_in } else { is_in.map(not) })
+            }
             _ => under(key, operator(name, key, operand)),
         };
         operators.iter().map(node).collect::<Parsed<_>>().map(all)

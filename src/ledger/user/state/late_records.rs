@@ -76,6 +76,10 @@ impl LateRecords {
         self.0.iter().flat_map(|contents| contents.records.iter())
     }
 
+    pub fn of(&self, id: &EngagementId) -> impl Iterator<Item = Settled> {
+        self.0.iter().flat_map(|contents| contents.records.of(id))
+    }
+
     pub fn surveys(&self) -> impl Iterator<Item = &UnfinishedSurvey> {
         self.0.iter().flat_map(|contents| &contents.surveys)
     }

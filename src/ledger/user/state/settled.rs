@@ -48,7 +48,8 @@ pub(crate) struct Settled {
     /// `None` for a direct publish, or if the delivery settled before rule version 5.
     #[serde(default)]
     pub campaign_delivery: Option<CampaignDelivery>,
-    /// `None` for a test, a completion without data, or if the delivery settled before rule version 8. From rule version 14, also for a direct publish that was never offered.
+    /// `None` for a test, a completion without data, or if the delivery settled before rule version 8. From rule
+    /// version 14, also for a direct publish that was never offered.
     #[serde(default)]
     pub data: Option<SettledData>,
     /// The campaign's variant. Invariant: `None` for a direct publish.

@@ -10,10 +10,13 @@
 //! - It reflects every late answer, unless the campaign may have been deleted or archived before the answer arrived.
 //! - It has no data that was first sent after the campaign was archived.
 //!
+//! The response to a built-in survey can combine several acks, so `surveys` compares its data instead (G16).
+//!
 //! A merge can redirect acks to another delivery of the same campaign. For a merged user, any of these deliveries may
 //! therefore hold the confirmed data, and states and steps are not compared.
 
 mod acks;
+mod surveys;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -60,7 +63,8 @@ pub(crate) fn violations(entries: &[Entry]) -> Vec<Violation> {
     let ids = FinalIds::new(entries);
     let freed = FreedCampaigns::new(entries, order);
     let (exchanges, erasures) = (acks::exchanges(entries, order, &ids), erasures(entries, order, &ids));
-    let mut checker = Checker { order, freed, exchanges, erasures, ids, deletions: HashMap::new(), deleted: HashMap::new() };
+    let surveys = surveys::ids(entries);
+    let mut checker = Checker { order, surveys, freed, exchanges, erasures, ids, deletions: HashMap::new(), deleted: HashMap::new() };
     for (position, entry) in entries.iter().enumerate() {
         let moment = order.moment(entries, position);
         match &entry.what {
@@ -103,6 +107,7 @@ fn exports(entries: &[Entry], order: Order) -> (Vec<Export<'_>>, Vec<Violation>)
 struct Checker<'a> {
     order: Order,
     ids: FinalIds<'a>,
+    surveys: HashSet<&'a str>,
     /// By engagement ID.
     exchanges: HashMap<&'a str, BTreeMap<Subject<'a>, Exchange<'a>>>,
     freed: FreedCampaigns<'a>,
@@ -132,6 +137,7 @@ impl<'a> Checker<'a> {
                 found.push(violation(key, format!("{key} has two responses in one export")));
             }
             match acks.iter().find(|ack| self.may_be_source(ack, response)) {
+                None if self.surveys.contains(export.id) && surveys::was_sent(response.data, acks) => {}
                 None => found.push(violation(key, format!("{key} has a response that no client sent: {}", response.data))),
                 Some(first) if self.freed.is_archived(export.id, first.sent) => {
                     found.push(violation(key, format!("{key} has a response that was sent after the archiving: {}", response.data)));
@@ -158,9 +164,20 @@ impl<'a> Checker<'a> {
             found.extend(earlier().find_map(|confirm| {
                 self.lost_late_answer(exchange, confirm, responses).map(|text| Violation::new("G12", export.t, text).of(confirm.key))
             }));
+            let is_survey = self.surveys.contains(export.id);
+            // A merge keeps the answers of only one of two deliveries.
+            if is_survey && subject.window.is_some() {
+                let stored = responses.first().map(|response| response.data);
+                found.extend(earlier().find_map(|confirm| {
+                    surveys::replaced_answer(exchange, confirm, stored).map(|text| Violation::new("G16", export.t, text).of(confirm.key))
+                }));
+            }
             found.extend(earlier().find_map(|confirm| {
                 let outdated = || subject.window.and(responses.first()).and_then(|response| outdated_progress(confirm, response));
-                self.lost_data(exchange, confirm, responses).or_else(outdated).map(|text| violation(confirm.key, text))
+                self.lost_data(exchange, confirm, responses)
+                    .filter(|_| !is_survey)
+                    .or_else(outdated)
+                    .map(|text| violation(confirm.key, text))
             }));
         }
         found

@@ -8,7 +8,7 @@ use super::samples::{Sample, key, payload};
 use crate::tools::history::record::{Event, Fault, Key, Leave, Publish, Targets, Transport, Window};
 
 /// All rule names.
-pub(crate) const NAMES: [&str; 33] = [
+pub(crate) const NAMES: [&str; 34] = [
     "G1",
     "G10",
     "G11",
@@ -16,6 +16,7 @@ pub(crate) const NAMES: [&str; 33] = [
     "G13",
     "G14",
     "G15",
+    "G16",
     "G2",
     "G3",
     "G4",
@@ -87,6 +88,7 @@ fn settling() -> Vec<Planted> {
         ("settled state changed", "unsettled", Sample::settled().confirm(1, 2, "expired")),
         ("offered to a hello after it was withdrawn", "G10", Sample::held().taken_back(2, "withdrawn").hello(2).offer(2, 1)),
         ("confirmed, and not in the export", "G11", Sample::settled().export(&[])),
+        ("answer replaced by an offline device", "G16", super::responses::two_devices(&serde_json::json!({"a": 2, "b": 2}))),
         ("late answer not in the export", "G12", super::responses::dropped_late_answer()),
         ("withdrawal reports queued", "G10", Sample::held().taken_back(2, "queued")),
         ("withdrawal reports withdrawn but the feed has completed", "G10", Sample::whole().taken_back(2, "withdrawn")),

@@ -1,4 +1,4 @@
-//! Valid and invalid histories for G11 and G12.
+//! Valid and invalid histories for G11, G12 and G16.
 
 use serde_json::{Value, json};
 
@@ -80,6 +80,29 @@ fn lower_step() -> Sample {
 /// The other device sent the last step after the delivery had settled.
 fn too_late() -> Sample {
     offered().answer(3, 1).then(ack(2, Some(3), 2)).confirmed(2, 2, 3, "completed", false)
+}
+
+/// Session 1 has answered `a`. Then session 2, which was never offered the survey, has answered `a` and `b`.
+pub(super) fn two_devices(exported: &Value) -> Sample {
+    let mut sample = offered().then(Event::Survey { campaign: key().id });
+    for (session, data) in [(1, json!({"a": 1})), (2, json!({"a": 2, "b": 2}))] {
+        let (step, state, reference, stored) = (session, "in_progress".to_owned(), Some(1), Some(session == 1));
+        sample = sample.then(Event::Ack { session, key: key(), step: Some(step), data, reference, data_step: 0 });
+        let at = sample.at();
+        sample = sample.then(Event::Confirm { session, key: key(), step, state, yours: false, at, reference, stored });
+    }
+    sample.export(&[(key(), "in_progress", 2, exported.clone())])
+}
+
+#[test]
+fn survey_may_combine_the_answers_that_were_sent() {
+    let rules = |exported: Value| {
+        let violations = check_history(&two_devices(&exported).entries).violations;
+        violations.iter().map(|violation| violation.rule).collect::<Vec<_>>()
+    };
+    assert_eq!(rules(json!({"a@1": 1, "b": 2})), [""; 0]);
+    assert_eq!(rules(json!({"b": 2})), ["G16"]);
+    assert_eq!(rules(json!({"a": 1, "b": 3})), ["G11"]);
 }
 
 #[test]

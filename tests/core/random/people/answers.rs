@@ -34,8 +34,6 @@ pub struct Attempt {
     pub earlier: Vec<u64>,
     pub is_completed: bool,
     pub is_duplicate: bool,
-    /// Whether its campaign was removed, which leaves only the outcomes.
-    pub is_removed: bool,
 }
 
 #[derive(Default)]
@@ -61,6 +59,10 @@ impl Answers {
         self.attempts.push(new);
     }
 
+    pub fn complete(&mut self, answer: Option<u64>) {
+        self.attempts.iter_mut().filter(|attempt| Some(attempt.latest) == answer).for_each(|attempt| attempt.is_completed = true);
+    }
+
     pub fn delete(&mut self, is_selected: impl Fn(&Attempt) -> bool) {
         for attempt in self.attempts.extract_if(.., |attempt| is_selected(attempt)) {
             self.deleted.extend(attempt.earlier.into_iter().chain([attempt.latest]));
@@ -75,7 +77,7 @@ impl Answers {
     /// `counts(person, campaign)` returns whether the person has a response that is not a duplicate.
     pub fn check_store(&mut self, store: &[Response], counts: impl Fn(usize, usize) -> bool) -> Verdict {
         let mut stored = Vec::from_iter(store.iter().filter_map(|one| Some((serial_of(&one.record.data)?, one.record.is_superseded))));
-        for attempt in self.attempts.iter_mut().filter(|attempt| !attempt.is_removed) {
+        for attempt in &mut self.attempts {
             let index = stored.iter().position(|(serial, _)| *serial == attempt.latest).ok_or("the store lacks a confirmed answer")?;
             let (_, is_duplicate) = stored.remove(index);
             ensure(is_duplicate || !attempt.is_duplicate, "a duplicate counts again")?;
@@ -97,7 +99,7 @@ impl Answers {
     /// Returns how often the campaign's summary must count each rating.
     pub fn ratings(&self, campaign: usize) -> BTreeMap<u64, u64> {
         let mut counts = BTreeMap::new();
-        for attempt in self.attempts.iter().filter(|attempt| attempt.campaign == campaign && !attempt.is_duplicate && !attempt.is_removed) {
+        for attempt in self.attempts.iter().filter(|attempt| attempt.campaign == campaign && !attempt.is_duplicate) {
             *counts.entry(attempt.latest % 11).or_default() += 1;
         }
         counts

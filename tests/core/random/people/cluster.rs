@@ -126,6 +126,12 @@ impl Cluster {
         stored.map(|(key, record)| Response { key: key.clone(), record: record.clone() }).collect()
     }
 
+    /// Returns the data of the user's open delivery of an engagement.
+    pub fn open_data(&self, user: &UserId, id: &EngagementId) -> Option<Payload> {
+        let deliveries = self.shards[self.shard_of(user)].ledger.deliveries(user, 0, usize::MAX);
+        deliveries.into_iter().filter(|delivery| delivery.id == *id).find_map(|delivery| delivery.open?.data)
+    }
+
     pub fn query_all(&self, query: &TargetingQuery) -> impl Iterator<Item = TargetingReply> {
         self.shards.iter().map(|shard| shard.ledger.query_targeting(query, LedgerTime(self.now)))
     }

@@ -184,17 +184,20 @@ fn result_of_rules_10_is_matched_by_its_time() {
 }
 
 #[test]
-fn retention_covers_a_removed_campaign_but_not_a_later_publish_of_its_id() {
-    let mut cluster = survey(Version::NEWEST);
-    cluster.complete("ann", 1);
-    cluster.remove_campaign();
-    cluster.apply(Command::Publish { user: user("ann"), engagement: engagement(ID).into() });
-    cluster.begin("ann", 2);
-    cluster.wait(2 * DAY);
-    cluster.restore_snapshots();
-    assert_eq!(cluster.answers_in_outcomes(), [1, 2]);
-    cluster.expire(START, cluster.now);
-    assert_eq!(cluster.answers_in_outcomes(), [2]);
+fn removal_clears_a_campaigns_answers_but_not_a_later_publish_of_its_id() {
+    // Under rules 13, they stay until retention reaches them.
+    for (version, expected) in [(Version(13), &[1, 2][..]), (Version::NEWEST, &[2])] {
+        let mut cluster = survey(version);
+        cluster.complete("ann", 1);
+        cluster.remove_campaign();
+        cluster.apply(Command::Publish { user: user("ann"), engagement: engagement(ID).into() });
+        cluster.begin("ann", 2);
+        cluster.wait(2 * DAY);
+        cluster.restore_snapshots();
+        assert_eq!(cluster.answers_in_outcomes(), expected);
+        cluster.expire(START, cluster.now);
+        assert_eq!(cluster.answers_in_outcomes(), [2]);
+    }
 }
 
 #[test]

@@ -92,6 +92,8 @@ pub enum Edit {
     Audience,
     Again,
     Pause,
+    /// Moves the start ten minutes into the future.
+    Postpone,
     Winner,
     FillQuota,
     End,
@@ -217,7 +219,7 @@ fn event() -> impl Strategy<Value = Event> {
     let screen = || select(&[Screen::Laptop, Screen::Laptop, Screen::Laptop, Screen::Phone, Screen::Phone, Screen::Link(0)][..]);
     let campaign = || select(&[0, 0, 0, 1][..]);
     let gestures = &[Gesture::Answer, Gesture::Answer, Gesture::Dismiss, Gesture::Dismiss, Gesture::Finish, Gesture::FinishWithoutData];
-    let edits = &[Edit::Text, Edit::Text, Edit::Audience, Edit::Again, Edit::Again, Edit::Pause, Edit::Pause, Edit::Winner];
+    let edits = &[Edit::Text, Edit::Text, Edit::Audience, Edit::Again, Edit::Again, Edit::Pause, Edit::Pause, Edit::Postpone, Edit::Winner];
     prop_oneof![
         12 => (app(), any::<bool>()).prop_map(|(screen, is_anonymous)| Event::Load { screen, is_anonymous }),
         32 => (select(&gestures[..]), 0..4_usize).prop_map(|(gesture, view)| Event::Do(gesture, view)),
@@ -254,7 +256,14 @@ impl Plan {
 
     pub fn trigger(&self) -> Option<Trigger> {
         let event = EventName::parse("clicked").unwrap();
-        self.has(Trait::Trigger).then_some(Trigger { event, condition: None, count: 1, delay: Millis(0), expires: Millis(DAY), waits_for_visit: false })
+        self.has(Trait::Trigger).then_some(Trigger {
+            event,
+            condition: None,
+            count: 1,
+            delay: Millis(0),
+            expires: Millis(DAY),
+            waits_for_visit: false,
+        })
     }
 
     pub fn starts_at(&self) -> Option<u64> {

@@ -15,7 +15,7 @@ use engage::ledger::model::engagement::Payload;
 use engage::ledger::model::ids::{ConnectionId, DeviceId, EngagementId, UserId, VariantId, WindowId};
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::{AckReply, RequestReply, State};
-use engage::ledger::model::time::Millis;
+use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::ledger::model::version::Version;
 use engage::ledger::outcomes::outcome::OutcomeKind;
 use engage::ledger::responses::Response;
@@ -24,7 +24,7 @@ use engage::ledger::targeting::trigger::{Evaluation, Track};
 use engage::ledger::{Command, Reply};
 use serde_json::{Value, json};
 
-use super::answers::{Answers, Attempt, data_of, serial_in};
+use super::answers::{Answers, Attempt, data_of, serial_in, serial_of};
 use super::cluster::Cluster;
 use super::model::{Draft, History, ticks_in};
 use super::story::{CAMPAIGNS, DAY, Edit, Event, Gesture, Kind, MINUTE, Plan, START, Screen, Story, Trait};
@@ -61,6 +61,7 @@ struct Campaign {
     plan: Plan,
     number: u64,
     edition: u64,
+    starts_at: Option<u64>,
     is_paused: bool,
     is_ended: bool,
     /// Also set if the campaign is deleted.
@@ -114,6 +115,8 @@ struct World<'a> {
     /// Every ack with answers, and its sender.
     sent: Vec<(usize, DeviceId, Ack)>,
     answers: Answers,
+    /// The answers that each screen has given or been sent.
+    known_answers: BTreeSet<(Screen, u64)>,
     answer_count: u64,
     /// Makes each connection and each event unique.
     serial: u64,
@@ -133,6 +136,7 @@ impl World<'_> {
             plan: story.plans[index].clone(),
             number: cluster.campaign(CAMPAIGNS[index]).0,
             edition: 0,
+            starts_at: story.plans[index].starts_at(),
             is_paused: false,
             is_ended: false,
             is_archived: false,
@@ -155,6 +159,7 @@ impl World<'_> {
             offered: BTreeSet::new(),
             sent: Vec::new(),
             answers: Answers::default(),
+            known_answers: BTreeSet::new(),
             answer_count: 0,
             serial: 0,
             log,
@@ -180,7 +185,11 @@ impl World<'_> {
 
     fn is_running(&self, campaign: usize) -> bool {
         let Campaign { plan, is_paused, .. } = &self.campaigns[campaign];
-        !self.has_ended(campaign) && !is_paused && !plan.has(Trait::Draft) && plan.starts_at().is_none_or(|at| at <= self.cluster.now)
+        !self.has_ended(campaign) && !is_paused && !plan.has(Trait::Draft) && self.has_started(campaign)
+    }
+
+    fn has_started(&self, campaign: usize) -> bool {
+        self.campaigns[campaign].starts_at.is_none_or(|at| at <= self.cluster.now)
     }
 
     fn is_in_audience(&self, person: usize, campaign: usize) -> bool {
@@ -427,6 +436,7 @@ impl World<'_> {
         let may_be_stale = !is_first || self.campaigns[campaign].is_archived || self.campaigns[campaign].plan.kind == Kind::Checklist;
         let is_online = page.connection.is_some();
         let window = ack.window;
+        let open_answer = serial_of(&self.cluster.open_data(&user(person), &ack.id));
         self.sent.extend(ack.data.is_some().then(|| (person, page.device.clone(), ack.clone())));
         let Reply::Ack(AckReply::Confirm(confirm)) = self.cluster.apply(Command::Ack { user: user(person), by, ack }) else {
             return ensure(!is_online || data.is_null(), "an answer is rejected");
@@ -435,6 +445,14 @@ impl World<'_> {
         let history = &mut self.histories[person][campaign];
         let is_stored = confirm.stored == Some(true);
         ensure(is_stored || data.is_null() || !is_online && may_be_stale, "an answer is not confirmed as stored")?;
+        let is_unseen = |draft: &Value| serial_in(draft).is_some_and(|serial| !self.known_answers.contains(&(screen, serial)));
+        let is_survey = self.campaigns[campaign].plan.kind == Kind::Survey;
+        if is_survey && !is_online && matches!(&history.draft, Draft::Is(draft) if is_unseen(draft)) {
+            let is_open_attempt = !confirm.state.is_settled() || confirm.yours;
+            ensure(!is_stored || !is_open_attempt, "a screen replaces an answer that it has not seen")?;
+            ensure(confirm.state != State::Dismissed || !confirm.yours, "a screen dismisses a survey that was continued elsewhere")?;
+        }
+        self.known_answers.extend(serial_in(&data).map(|serial| (screen, serial)));
         if let Some(latest) = serial_in(&data).filter(|_| is_stored) {
             let attempt =
                 Attempt { person, campaign, window, latest, is_completed: confirm.state == State::Completed, ..Attempt::default() };
@@ -447,6 +465,12 @@ impl World<'_> {
                 }
                 history.finish();
                 self.campaigns[campaign].completions += 1;
+            }
+            // A screen that was offline has completed a survey with the answers of another screen.
+            State::Completed if confirm.yours && !is_dismiss && is_survey && open_answer.is_some() => {
+                history.finish();
+                self.campaigns[campaign].completions += 1;
+                self.answers.complete(open_answer);
             }
             State::Completed => return Ok(()),
             State::Dismissed if confirm.yours && is_dismiss => history.dismiss(),
@@ -534,8 +558,14 @@ impl World<'_> {
         if edit == Edit::Audience && plan.traits.extract_if(.., |known| *known == Trait::NobodyMatches).count() == 0 {
             plan.traits.push(Trait::NobodyMatches);
         }
+        // The API rejects a start after the end.
+        let is_postponed = edit == Edit::Postpone && !plan.has(Trait::EndsSoon);
+        let starts_at = if is_postponed { Some(self.cluster.now + 10 * MINUTE) } else { self.campaigns[campaign].starts_at };
         let change = match edit {
-            Edit::Text | Edit::Audience | Edit::Again => Change::Put(Box::new(plan.spec(campaign, edition + 1, edit == Edit::Again))),
+            Edit::Text | Edit::Audience | Edit::Again | Edit::Postpone => {
+                let spec = plan.spec(campaign, edition + 1, edit == Edit::Again);
+                Change::Put(Box::new(CampaignSpec { starts_at: starts_at.map(LedgerTime), ..spec }))
+            }
             Edit::Pause => Change::Pause(!is_paused),
             Edit::Winner => Change::Winner(VariantId::parse("a").unwrap()),
             Edit::FillQuota if plan.has(Trait::Quota) => Change::Filled { number, revision },
@@ -556,7 +586,11 @@ impl World<'_> {
         }
         let changed = &mut self.campaigns[campaign];
         match edit {
-            Edit::Text | Edit::Audience | Edit::Again => (changed.plan, changed.edition) = (plan, changed.edition + 1),
+            Edit::Text | Edit::Audience | Edit::Again | Edit::Postpone => {
+                changed.plan = plan;
+                changed.edition += 1;
+                changed.starts_at = starts_at;
+            }
             Edit::Pause => changed.is_paused ^= true,
             Edit::Winner => {}
             Edit::FillQuota | Edit::End | Edit::Archive | Edit::Delete | Edit::Remove => changed.is_ended = true,
@@ -567,7 +601,7 @@ impl World<'_> {
             changed.is_removed = true;
             self.cluster.wait(MINUTE);
             self.cluster.broadcast(&Command::DropCampaign { id: EngagementId::parse(CAMPAIGNS[campaign]).unwrap(), number });
-            self.answers.attempts.iter_mut().filter(|attempt| attempt.campaign == campaign).for_each(|attempt| attempt.is_removed = true);
+            self.answers.delete(|attempt| attempt.campaign == campaign);
         }
         Ok(())
     }
@@ -583,6 +617,7 @@ impl World<'_> {
                 Action::Offer(offer) => self.receive(screen, *offer)?,
                 Action::Withdraw { id, window, .. } => page.views.retain(|_, view| (&view.offer.id, view.offer.window) != (&id, window)),
                 Action::Progress { id, data, .. } => {
+                    self.known_answers.extend(serial_of(&data).map(|serial| (screen, serial)));
                     page.views
                         .values_mut()
                         .filter(|view| view.offer.id == id)
@@ -607,12 +642,14 @@ impl World<'_> {
         self.offered.insert(offer.id.to_string());
         let Some(campaign) = campaign_of(&offer.id) else { return Ok(()) };
         let (person, data) = (self.pages[&screen].person, parse(offer.data.as_ref()));
+        self.known_answers.extend(serial_in(&data).map(|serial| (screen, serial)));
         let windows = &mut self.campaigns[campaign].windows;
         if self.signed_in_at.is_none() || !windows.contains(&(1, offer.window)) {
             windows.insert((person, offer.window));
         }
         self.log.push(format!("  {screen:?} is offered {} with {data}, requested: {}", offer.id, offer.is_requested));
         let (history, plan) = (&self.histories[person][campaign], &self.campaigns[campaign].plan);
+        ensure(self.has_started(campaign), "a campaign is offered before its start")?;
         if self.is_upgraded() {
             let has_asked = self.asked.get(&(person, campaign)).map_or(self.signed_in_at.is_some(), |asked| asked.screen == screen);
             ensure(!offer.is_requested || has_asked, "an offer is marked as requested for a screen that has not just asked")?;
@@ -693,6 +730,8 @@ impl World<'_> {
         }
         for page in self.pages.values().filter(|page| page.connection.is_some()) {
             ensure(page.views.len() <= usize::from(self.story.max_in_flight) + 1, "a page holds too many offers")?;
+            let is_early = |campaign: &usize| !self.has_started(*campaign) && self.campaigns[*campaign].plan.kind == Kind::Checklist;
+            ensure(!page.views.keys().any(is_early), "a postponed checklist stays on screen")?;
             let mut drawn = page.views.iter().filter(|(_, view)| view.is_drawn);
             drawn.try_for_each(|(campaign, view)| self.check_ticks(page.person, *campaign, &view.ticks))?;
         }

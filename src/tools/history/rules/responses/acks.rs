@@ -3,7 +3,7 @@
 //! Without `stored`, a confirm does not prove that its data was kept: the ledger also confirms stale data, an ack of a
 //! lower step, and an ack of a settled delivery. An ack without a confirm may be applied at any later time, or never.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use serde_json::Value;
 
@@ -29,7 +29,7 @@ impl<'a> Subject<'a> {
 /// An ack or a dismiss.
 pub(super) struct Ack<'a> {
     pub key: &'a Key,
-    device: Option<&'a str>,
+    pub device: Option<&'a str>,
     /// `None` for a dismiss.
     step: Option<u64>,
     /// The step of an ack or of a dismiss.
@@ -56,6 +56,8 @@ pub(super) struct Confirm<'a> {
 pub(super) struct Exchange<'a> {
     pub acks: Vec<Ack<'a>>,
     pub confirms: Vec<Confirm<'a>>,
+    /// The devices that were offered a delivery.
+    pub offered_to: HashSet<Option<&'a str>>,
 }
 
 /// Returns the exchanges of each engagement ID.
@@ -72,6 +74,10 @@ pub(super) fn exchanges<'a>(
         match &entry.what {
             Event::Hello { session, device, .. } => {
                 devices.insert(*session, device);
+            }
+            Event::Offer { session, key, .. } => {
+                let exchange = all.entry(&key.id).or_default().entry(Subject::of(key, ids)).or_default();
+                exchange.offered_to.insert(devices.get(session).copied());
             }
             Event::Ack { session, key, step, data, reference, data_step } => {
                 let exchange = all.entry(&key.id).or_default().entry(Subject::of(key, ids)).or_default();
@@ -119,6 +125,11 @@ impl<'a> Exchange<'a> {
         };
         allowed.extend(self.acks.iter().filter(|ack| may_be_late(ack) || may_have_stayed(ack)));
         Some((data, allowed))
+    }
+
+    /// Returns the ack of a confirm that reports its data as stored.
+    pub fn stored_by(&self, confirm: &Confirm<'_>) -> Option<&Ack<'a>> {
+        confirm.ack.filter(|_| confirm.stored == Some(true)).map(|index| &self.acks[index])
     }
 
     /// Returns the ack of a confirm if G12 applies to it. Servers that report `stored` keep late answers.
