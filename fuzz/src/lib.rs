@@ -17,6 +17,8 @@ pub mod util {
     pub mod rng;
     pub mod throttle;
 }
+#[path = "../../src/runtime/mod.rs"]
+pub mod runtime;
 #[path = "../../src/protocol/mod.rs"]
 pub mod server_protocol;
 
@@ -29,6 +31,7 @@ pub mod telemetry {
         pub const LATE_RECORDS_EVICTED_TOTAL: &str = "engage_late_records_evicted_total";
         pub const OUTCOMES_EVICTED_TOTAL: &str = "engage_outcomes_evicted_total";
         pub const VISITOR_OUTCOMES_REDUCED_TOTAL: &str = "engage_visitor_outcomes_reduced_total";
+        pub const LANE_LAG_SECONDS: &str = "engage_lane_lag_seconds";
         pub const LINK_REFUSED_TOTAL: &str = "engage_link_refused_total";
     }
 }

@@ -2,8 +2,8 @@
 
 #[path = "../../src/shard/types.rs"]
 pub mod types;
-#[path = "../../src/shard/runtime.rs"]
-pub mod runtime;
+#[path = "../../src/shard/raft_runtime.rs"]
+pub mod raft_runtime;
 #[path = "../../src/shard/error.rs"]
 pub mod error;
 #[path = "../../src/shard/log"]
