@@ -2412,7 +2412,7 @@ export interface components {
             count: number;
             delay: string;
             event: string;
-            expires: string;
+            expires?: string;
             match?: components["schemas"]["Condition"] | null;
         };
         TriggerCount: {
@@ -3993,6 +3993,15 @@ export interface operations {
                 };
             };
             404: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            409: {
                 headers: {
                     "X-Request-Id": components["headers"]["RequestId"];
                     [name: string]: unknown;
