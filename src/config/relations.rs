@@ -136,10 +136,6 @@ pub(super) fn advice(config: &Config) -> Vec<String> {
             "cluster.lease = {lease} is shorter than a failover may take ({failover}): devices would lose their deliveries on every failover; hint: use 10s"
         ));
     }
-    if !cluster.listen.ip().is_loopback() && cluster.tls_cert.is_none() {
-        let what = "traffic between nodes is authenticated with cluster.secret but not encrypted";
-        advice.push(format!("{what}; hint: set cluster.tls_cert, tls_key and tls_ca unless the network is private"));
-    }
     if !config.http.listen.ip().is_loopback() && config.http.tls_cert.is_none() {
         advice.push("http.listen is reachable from other machines without TLS, so API keys and tokens are sent in plain text; hint: set http.tls_cert and tls_key, or use a proxy that terminates TLS".to_owned());
     }

@@ -385,6 +385,7 @@ async fn start_components(
     let mut shards_config = wiring::shards_config(config);
     tune(&mut shards_config.tuning);
     let shards = Shards::start(shards_config, home, ports, runtime.clone()).await?;
+    links.require(shards.version());
     if shards.is_unswitched() {
         links.start_unswitched();
     }

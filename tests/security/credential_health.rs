@@ -159,8 +159,8 @@ async fn node_that_turns_on_tls_alone_reports_why_it_has_no_peers() {
     tls_keys(&Authority::new().issue(dir.path())).into_iter().for_each(|(key, value)| n2.set(key, value));
     n2.start(&["serve"]);
 
-    until_problem(&n1, expected.text(), "n1: a new link to n2 fails: the peer uses TLS").await;
-    let cause = "a new link to n1 fails: the peer closes the connection, so it probably uses no TLS";
+    until_problem(&n1, expected.text(), "n1: a new link to n2 fails: the peer has cluster certificates").await;
+    let cause = "a new link to n1 fails: the peer closes the connection, so it probably has no cluster certificates";
     until("n2 logs the cause and serves", || ready((n2.log().contains(cause) && n2.log().contains("node started")).then_some(()))).await;
     until("n2's readiness has the cause", || async { n2.admin().get("/readyz").await.text.contains(cause).then_some(()) }).await;
 }

@@ -1,5 +1,5 @@
 //! A fake peer for the cluster port, which can also send invalid data. It implements the link protocol from its
-//! description, independently of the node's code.
+//! description, independently of the node's code. It speaks the version of 0.8.0, whose handshake has no TLS.
 
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use serde::Serialize;
@@ -8,7 +8,7 @@ use sha2::Sha256;
 use crate::raw::Raw;
 
 const MAGIC: &[u8; 8] = b"engage\x00L";
-const VERSION: u16 = engage::ledger::model::version::Version::NEWEST.0;
+const VERSION: u16 = engage::ledger::model::version::Version::OLDEST_SERVED.0;
 const CHALLENGE_BYTES: usize = 48;
 const VERDICT_HEAD_BYTES: usize = 4;
 const PROOF_BYTES: usize = 32;

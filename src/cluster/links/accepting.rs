@@ -11,13 +11,14 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio::task::{AbortHandle, JoinSet};
 use tracing::{error, warn};
 
-use super::handshake::{self, HandshakeError, Peer, Proven, RejectedDialer};
+use super::connection::{Authenticated, Connection};
+use super::handshake::{HandshakeError, Peer, Proven, RejectedDialer};
 use super::hello::{Hello, HistoryCheck, Role};
 use super::joiner_service::JoinerCall;
 use super::members::Knock;
 use super::rejection::LinkRejection;
 use super::shared::LinkState;
-use super::socket::{Duplex, secure_accepted, tune};
+use super::socket::tune;
 
 const PAUSE_AFTER_ERROR: Duration = Duration::from_millis(100);
 
@@ -50,9 +51,7 @@ pub(crate) async fn accept_all(shared: Arc<LinkState>, listener: TcpListener) {
 
 /// A connection whose dialer passed the handshake.
 struct Admitted {
-    stream: Box<dyn Duplex>,
-    role: Role,
-    peer: Peer,
+    connection: Authenticated,
     joiner_permit: Option<OwnedSemaphorePermit>,
 }
 
@@ -75,12 +74,11 @@ async fn run_handshake(shared: &LinkState, stream: TcpStream) -> Result<Admitted
     if matches!(stream.peek(&mut [0]).await, Ok(0)) {
         return Err(None);
     }
-    let mut stream = secure_accepted(stream, shared.config.tls.as_ref()).await.map_err(|_| Some(LinkRejection::Tls))?;
+    let connection = Connection::incoming(stream, shared.config.tls.as_ref()).await.map_err(|_| Some(LinkRejection::Tls))?;
     let mut joiner_permit = None;
-    let handshake_result =
-        handshake::accept(&mut stream, &shared.me(), |hello, version| check_dialer(shared, hello, version, &mut joiner_permit)).await;
+    let handshake_result = connection.accept(&shared.me(), |hello, version| check_dialer(shared, hello, version, &mut joiner_permit)).await;
     match handshake_result {
-        Ok((role, peer)) => Ok(Admitted { stream, role, peer, joiner_permit }),
+        Ok(connection) => Ok(Admitted { connection, joiner_permit }),
         Err(HandshakeError::Rejected(rejection)) => Err(Some(rejection)),
         Err(HandshakeError::RejectedBy { rejection, proof, by }) => {
             if !rejection.is_about_the_node() || shared.rejections.should_log(shared.config.me, rejection) {
@@ -132,7 +130,7 @@ fn check_dialer(
 }
 
 async fn serve_admitted(shared: &Arc<LinkState>, admitted: Admitted, address: SocketAddr) {
-    let Admitted { stream, role, peer, joiner_permit } = admitted;
+    let Admitted { connection: Authenticated { stream, role, peer }, joiner_permit } = admitted;
     // The peer may have moved since the cluster recorded its address.
     shared.members().saw(peer.node, &peer.address);
     match role {

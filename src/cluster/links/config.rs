@@ -86,7 +86,7 @@ pub struct LinkConfig {
     /// Disk sync counts of this node and its peers.
     pub disks: Arc<KnownDisks>,
     pub secret: LinkSecret,
-    /// Without TLS the handshake still authenticates peers, but later traffic can be read and modified in transit.
+    /// Certificates that peers must present, in addition to proving the secret.
     pub tls: Option<LinkTls>,
     pub tuning: LinkTuning,
 }

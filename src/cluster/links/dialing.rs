@@ -12,14 +12,15 @@ use tokio::net::TcpStream;
 use tokio::sync::Notify;
 use tracing::{debug, error, info, warn};
 
-use super::handshake::{self, DialRequest, HandshakeError, Peer, Proven};
+use super::connection::{Authenticated, Connection};
+use super::handshake::{DialRequest, HandshakeError, Proven};
 use super::hello::Role;
 use super::link::Link;
 use super::members::Knock;
 use super::mismatch::Mismatch;
 use super::rejection::LinkRejection;
 use super::shared::LinkState;
-use super::socket::{Duplex, connect, secure_dialed, tune};
+use super::socket::{connect, tune};
 use crate::interfaces::peers::NodeId;
 use crate::util::backoff::Backoff;
 use crate::util::clock;
@@ -169,7 +170,7 @@ impl Dialer {
         Err(failed)
     }
 
-    /// Connects to `target`. With TLS, the certificate must be valid for `address`.
+    /// Connects to `target`. With certificates, the peer's must be valid for `address`.
     async fn attempt_at(&self, target: &str, address: &str) -> Result<Option<Arc<Link>>, DialError> {
         let tuning = &self.shared.config.tuning;
         let stream = connect(target, tuning.connect_timeout_ms).await.map_err(DialError::Connect)?;
@@ -177,27 +178,22 @@ impl Dialer {
         let peer_address = stream.peer_addr().map_err(DialError::Connect)?;
         let in_time =
             tokio::time::timeout(Duration::from_millis(tuning.handshake_timeout_ms), self.run_handshake(stream, peer_address, address));
-        let (stream, peer) = in_time.await.map_err(|_| DialError::Timeout)??;
+        let Authenticated { stream, peer, .. } = in_time.await.map_err(|_| DialError::Timeout)??;
         if !self.is_dialing() {
             return Ok(None);
         }
         self.shared.install(peer, stream, peer_address).await.map(Some).ok_or(DialError::NotNeeded)
     }
 
-    async fn run_handshake(
-        &self,
-        stream: TcpStream,
-        peer_address: SocketAddr,
-        address: &str,
-    ) -> Result<(Box<dyn Duplex>, Peer), DialError> {
+    async fn run_handshake(&self, stream: TcpStream, peer_address: SocketAddr, address: &str) -> Result<Authenticated, DialError> {
         let tls = self.shared.config.tls.as_ref();
-        let mut stream = secure_dialed(stream, address, tls).await.map_err(DialError::Tls).inspect_err(|_| {
+        let connection = Connection::outgoing(stream, address, tls).await.map_err(DialError::Tls).inspect_err(|_| {
             self.shared.rejections.record(peer_address, LinkRejection::Tls);
         })?;
         let role = if self.is_dialing() { Role::Member } else { Role::Knock };
         let mut me = self.shared.me();
         me.identity.extension.history_check = Some(self.shared.history_check(self.node));
-        let handshake_result = handshake::dial(&mut stream, &me, DialRequest { role, to: self.node }, |identity, version| {
+        let handshake_result = connection.dial(&me, DialRequest { role, to: self.node }, |identity, version| {
             if identity.cluster_id != self.shared.config.cluster_id {
                 return Err(LinkRejection::WrongCluster);
             }
@@ -210,12 +206,12 @@ impl Dialer {
                 .and_then(|()| self.shared.check_run(identity, version))
                 .map_err(|rejected| rejected.rejection)
         });
-        let peer = handshake_result.await.inspect_err(|error| match error {
+        let authenticated = handshake_result.await.inspect_err(|error| match error {
             HandshakeError::Rejected(rejection) => self.shared.rejections.record(peer_address, *rejection),
             HandshakeError::RejectedBy { rejection, proof: Proven::Yes, by } => self.shared.handle_rejection(*rejection, by.clone()),
             HandshakeError::RejectedBy { .. } | HandshakeError::GivenUp | HandshakeError::Io(_) => {}
         })?;
-        Ok((stream, peer))
+        Ok(authenticated)
     }
 
     fn report(&self, address: &str, error: &DialError, backoff: &Backoff) {

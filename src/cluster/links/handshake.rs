@@ -2,10 +2,13 @@
 //! peers to admit.
 //!
 //! 1. The dialer sends a hello.
-//! 2. The acceptor sends a challenge.
+//! 2. The acceptor sends a challenge. These two messages are the [`Opening`], after which `connection` starts TLS.
 //! 3. The dialer proves the secret.
 //! 4. The acceptor sends its verdict, proof and identity.
 //! 5. The dialer confirms that it is ready.
+//!
+//! Each proof covers the opening and the TLS session. So nobody on the network path can lower the version to one without
+//! encryption, or pass a proof on from one TLS session to another.
 //!
 //! The dialer proves first, so that an attacker who can reach the port gets no material for guessing the secret
 //! offline. A rejection that stops a node permanently (`removed`) is only trusted if it carries a proof.
@@ -27,7 +30,7 @@ use crate::util::rng::rng;
 
 const VERDICT_HEAD_BYTES: usize = 4;
 const READY: u8 = 0;
-/// The first byte of a TLS alert, which is how a node with TLS responds to a plain hello.
+/// The first byte of a TLS alert, which is how a node with certificates responds to a plain hello.
 const TLS_ALERT: u8 = 0x15;
 
 /// Why a handshake failed.
@@ -123,21 +126,42 @@ pub(crate) struct DialRequest {
     pub to: NodeId,
 }
 
-/// Runs the dialer's side of the handshake. `check_peer` gets the acceptor and the negotiated version.
+/// A value that both ends of one TLS session know, and no other session has.
+pub(crate) type SessionBinding = [u8; 32];
+
+/// The hello and the challenge of a handshake.
+pub(crate) struct Opening {
+    hello: [u8; PREFIX_BYTES + BODY_MAX_BYTES],
+    hello_len: usize,
+    challenge: [u8; CHALLENGE_BYTES],
+    role: Role,
+    /// The newest protocol version that both sides support.
+    pub version: u16,
+    /// Set if TLS has started after the challenge.
+    pub session: Option<SessionBinding>,
+}
+
+impl Opening {
+    /// Returns the bytes that a proof covers, which end with `message`.
+    fn transcript<'a>(&'a self, message: &[&'a [u8]]) -> Vec<&'a [u8]> {
+        let mut parts: Vec<&[u8]> = vec![&self.hello[..self.hello_len], &self.challenge];
+        if let Some(session) = &self.session {
+            parts.push(session);
+        }
+        parts.extend(message);
+        parts
+    }
+}
+
+/// Sends the dialer's hello, and reads the challenge.
 ///
 /// # Errors
 /// [`HandshakeError`].
-pub(crate) async fn dial<S: Wire>(
-    stream: &mut S,
-    me: &Me<'_>,
-    request: DialRequest,
-    check_peer: impl FnOnce(&Identity<'_>, u16) -> Result<(), LinkRejection> + Send,
-) -> Result<Peer, HandshakeError> {
+pub(crate) async fn send_hello<S: Wire>(stream: &mut S, me: &Me<'_>, request: DialRequest) -> Result<Opening, HandshakeError> {
     let mut buffer = [0; PREFIX_BYTES + BODY_MAX_BYTES];
     let hello = Hello { role: request.role, to: request.to, from: me.identity, nonce: rng().random::<Nonce>() };
-    let len = hello.write(&mut buffer).map_err(HandshakeError::Rejected)?;
-    let hello = &buffer[..len];
-    stream.write_all(hello).await?;
+    let hello_len = hello.write(&mut buffer).map_err(HandshakeError::Rejected)?;
+    stream.write_all(&buffer[..hello_len]).await?;
     stream.flush().await?;
 
     let mut challenge = [0; CHALLENGE_BYTES];
@@ -151,11 +175,25 @@ pub(crate) async fn dial<S: Wire>(
         proof: Proven::No,
         by: RejectingPeer::default(),
     })?;
-    stream.write_all(&prove(me.secret, Side::Dialer, &[hello, &challenge])).await?;
+    Ok(Opening { hello: buffer, hello_len, challenge, role: request.role, version, session: None })
+}
+
+/// Runs the rest of the dialer's side. `check_peer` gets the acceptor and the negotiated version.
+///
+/// # Errors
+/// [`HandshakeError`].
+pub(crate) async fn finish_dial<S: Wire>(
+    stream: &mut S,
+    me: &Me<'_>,
+    opening: &Opening,
+    check_peer: impl FnOnce(&Identity<'_>, u16) -> Result<(), LinkRejection> + Send,
+) -> Result<Peer, HandshakeError> {
+    let version = opening.version;
+    stream.write_all(&prove(me.secret, Side::Dialer, &opening.transcript(&[]))).await?;
     stream.flush().await?;
 
     let mut body = [0; BODY_MAX_BYTES];
-    let identity = read_verdict(stream, me, &[hello, &challenge], &mut body).await.inspect_err(|error| {
+    let identity = read_verdict(stream, me, opening, &mut body).await.inspect_err(|error| {
         if matches!(error, HandshakeError::RejectedBy { rejection: LinkRejection::WrongSecret, .. }) {
             me.secret.try_next_key();
         }
@@ -166,7 +204,7 @@ pub(crate) async fn dial<S: Wire>(
         let _ = stream.flush().await;
         return Err(HandshakeError::Rejected(rejection));
     }
-    if request.role == Role::Member {
+    if opening.role == Role::Member {
         stream.write_all(&[READY]).await?;
         stream.flush().await?;
     }
@@ -176,7 +214,7 @@ pub(crate) async fn dial<S: Wire>(
 async fn read_verdict<'b, S: Wire>(
     stream: &mut S,
     me: &Me<'_>,
-    transcript: &[&[u8]; 2],
+    opening: &Opening,
     body: &'b mut [u8; BODY_MAX_BYTES],
 ) -> Result<Identity<'b>, HandshakeError> {
     let mut head = [0; VERDICT_HEAD_BYTES];
@@ -186,7 +224,7 @@ async fn read_verdict<'b, S: Wire>(
     let len = usize::from(u16::from_le_bytes([head[2], head[3]]));
     let body = body.get_mut(..len).ok_or(HandshakeError::Rejected(LinkRejection::TooLong))?;
     stream.read_exact(body).await?;
-    let is_proven = verify(me.secret, Side::Acceptor, &[transcript[0], transcript[1], &head, body], &proof);
+    let is_proven = verify(me.secret, Side::Acceptor, &opening.transcript(&[&head, body]), &proof);
     if head[0] != 0 {
         let (proof, by) = match read_identity(body) {
             Ok(identity) if is_proven => {
@@ -203,40 +241,46 @@ async fn read_verdict<'b, S: Wire>(
     read_identity(body).map_err(HandshakeError::Rejected)
 }
 
-/// Runs the acceptor's side of the handshake. `check_peer` gets the negotiated version and an authenticated dialer,
-/// which may belong to another cluster. It returns the history check to send to an admitted member.
+/// Reads a dialer's hello, and sends the challenge.
 ///
 /// # Errors
 /// [`HandshakeError`].
-pub(crate) async fn accept<S: Wire>(
-    stream: &mut S,
-    me: &Me<'_>,
-    check_peer: impl FnOnce(&Hello<'_>, u16) -> Result<Option<HistoryCheck>, RejectedDialer> + Send,
-) -> Result<(Role, Peer), HandshakeError> {
+pub(crate) async fn receive_hello<S: Wire>(stream: &mut S) -> Result<Opening, HandshakeError> {
     let mut buffer = [0; PREFIX_BYTES + BODY_MAX_BYTES];
-    let (version, len) = match read_hello(stream, &mut buffer).await? {
+    let (version, hello_len) = match read_hello(stream, &mut buffer).await? {
         Ok(read) => read,
         Err(rejection) => return reject_hello(stream, rejection).await,
     };
-    let transcript = &buffer[..len];
-    let hello = match Hello::read(&transcript[PREFIX_BYTES..]) {
+    let role = match Hello::read(&buffer[PREFIX_BYTES..hello_len]) {
         Ok(hello) if hello.role == Role::Joiner && hello.from.node != NodeId(0) => {
             return reject_hello(stream, LinkRejection::Broken).await;
         }
-        Ok(hello) => hello,
+        Ok(hello) => hello.role,
         Err(rejection) => return reject_hello(stream, rejection).await,
     };
-
     let challenge = write_challenge(version, Ok(&rng().random::<Nonce>()));
-    let mut proof: Proof = [0; PROOF_BYTES];
-    let proof_received = async {
-        stream.write_all(&challenge).await?;
-        stream.flush().await?;
-        stream.read_exact(&mut proof).await
-    };
     // The dialer may have timed out, for example while this node was not yet accepting.
-    proof_received.await.map_err(|_| HandshakeError::GivenUp)?;
-    let Some(secret) = matching_secret(me.secret, Side::Dialer, &[transcript, &challenge], &proof) else {
+    stream.write_all(&challenge).await.map_err(|_| HandshakeError::GivenUp)?;
+    stream.flush().await.map_err(|_| HandshakeError::GivenUp)?;
+    Ok(Opening { hello: buffer, hello_len, challenge, role, version, session: None })
+}
+
+/// Runs the rest of the acceptor's side. `check_peer` gets the negotiated version and an authenticated dialer, which may
+/// belong to another cluster. It returns the history check to send to an admitted member.
+///
+/// # Errors
+/// [`HandshakeError`].
+pub(crate) async fn finish_accept<S: Wire>(
+    stream: &mut S,
+    me: &Me<'_>,
+    opening: &Opening,
+    check_peer: impl FnOnce(&Hello<'_>, u16) -> Result<Option<HistoryCheck>, RejectedDialer> + Send,
+) -> Result<(Role, Peer), HandshakeError> {
+    let version = opening.version;
+    let hello = Hello::read(&opening.hello[PREFIX_BYTES..opening.hello_len]).map_err(HandshakeError::Rejected)?;
+    let mut proof: Proof = [0; PROOF_BYTES];
+    stream.read_exact(&mut proof).await.map_err(|_| HandshakeError::GivenUp)?;
+    let Some(secret) = matching_secret(me.secret, Side::Dialer, &opening.transcript(&[]), &proof) else {
         // Another cluster normally has another secret too, and the address is the more likely mistake.
         let is_foreign = hello.role != Role::Joiner && ![hello.from.cluster_id, ""].contains(&me.identity.cluster_id);
         let rejection = if is_foreign { LinkRejection::WrongCluster } else { LinkRejection::WrongSecret };
@@ -250,7 +294,7 @@ pub(crate) async fn accept<S: Wire>(
 
     let mut identity = me.identity;
     let rejected = check_peer(&hello, version).map(|check| identity.extension.history_check = check).err();
-    write_verdict(stream, &Me { identity, secret: &secret }, &[transcript, &challenge], rejected.as_ref()).await?;
+    write_verdict(stream, &Me { identity, secret: &secret }, opening, rejected.as_ref()).await?;
     if let Some(RejectedDialer { rejection, .. }) = rejected {
         return Err(HandshakeError::Rejected(rejection));
     }
@@ -295,7 +339,7 @@ async fn reject_hello<S: Wire, T>(stream: &mut S, rejection: LinkRejection) -> R
 async fn write_verdict<S: Wire>(
     stream: &mut S,
     me: &Me<'_>,
-    transcript: &[&[u8]; 2],
+    opening: &Opening,
     rejected: Option<&RejectedDialer>,
 ) -> Result<(), HandshakeError> {
     let mut buffer = [0; BODY_MAX_BYTES];
@@ -305,7 +349,7 @@ async fn write_verdict<S: Wire>(
     let body = &buffer[..len];
     let [low, high] = u16::try_from(len).unwrap_or(u16::MAX).to_le_bytes();
     let head = [rejected.map_or(0, |rejected| rejected.rejection as u8), 0, low, high];
-    let proof = prove(me.secret, Side::Acceptor, &[transcript[0], transcript[1], &head, body]);
+    let proof = prove(me.secret, Side::Acceptor, &opening.transcript(&[&head, body]));
     let mut verdict = [0; VERDICT_HEAD_BYTES + PROOF_BYTES + BODY_MAX_BYTES];
     verdict[..VERDICT_HEAD_BYTES].copy_from_slice(&head);
     verdict[VERDICT_HEAD_BYTES..VERDICT_HEAD_BYTES + PROOF_BYTES].copy_from_slice(&proof);

@@ -73,7 +73,11 @@ impl<R: AsyncRead + Unpin> Inbox<R> {
                 }
             }
             self.compact();
-            let count = self.reader.read(&mut self.buffer[self.end..]).await?;
+            let count = match self.reader.read(&mut self.buffer[self.end..]).await {
+                // A process that is killed does not end its TLS session.
+                Err(error) if error.kind() == std::io::ErrorKind::UnexpectedEof => 0,
+                read => read?,
+            };
             if count == 0 {
                 return Err(InboxError::Closed);
             }

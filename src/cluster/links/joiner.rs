@@ -10,14 +10,15 @@ use futures_util::future::join_all;
 use tokio::net::{TcpStream, lookup_host};
 
 use super::config::{LinkSecret, LinkTuning};
+use super::connection::{Authenticated, Connection};
 use super::frame::{FrameError, Kind};
-use super::handshake::{self, DialRequest, HandshakeError, Me, Peer, Wire};
+use super::handshake::{DialRequest, HandshakeError, Me, Peer, Wire};
 use super::hello::{HelloExtension, Identity, Role};
 use super::inbox::InboxError;
 use super::joiner_frame::{read, write};
 use super::mismatch::Mismatch;
 use super::rejection::LinkRejection;
-use super::socket::{Duplex, connect, is_here, is_self_connection, secure_dialed, tune};
+use super::socket::{Duplex, connect, is_here, is_self_connection, tune};
 use super::tls::LinkTls;
 use super::unformed::SETTINGS_REQUEST;
 use crate::interfaces::peers::{NodeId, Service};
@@ -243,8 +244,9 @@ async fn exchange<S: Wire>(stream: &mut S, address: &str, config: &JoinerConfig,
 
 async fn run_handshake(stream: TcpStream, address: &str, config: &JoinerConfig) -> Result<(Box<dyn Duplex>, NodeInfo), JoinerError> {
     let to_owned = || address.to_owned();
-    let mut stream =
-        secure_dialed(stream, address, config.tls.as_ref()).await.map_err(|error| JoinerError::Tls { address: to_owned(), error })?;
+    let connection = Connection::outgoing(stream, address, config.tls.as_ref())
+        .await
+        .map_err(|error| JoinerError::Tls { address: to_owned(), error })?;
     let identity = Identity {
         cluster_id: "",
         node: NodeId(0),
@@ -256,17 +258,20 @@ async fn run_handshake(stream: TcpStream, address: &str, config: &JoinerConfig) 
     let me = Me { identity, secret: &config.secret };
     let request = DialRequest { role: Role::Joiner, to: NodeId(0) };
     let mut cluster_id = String::new();
-    let handshake_result = handshake::dial(&mut stream, &me, request, |host, _| {
+    let handshake_result = connection.dial(&me, request, |host, _| {
         host.cluster_id.clone_into(&mut cluster_id);
         Ok(())
     });
     match handshake_result.await {
-        Ok(Peer { node, uuid, name, address, .. }) => Ok((stream, NodeInfo { cluster_id, uuid, node, name, address })),
+        Ok(Authenticated { stream, peer: Peer { node, uuid, name, address, .. }, .. }) => {
+            Ok((stream, NodeInfo { cluster_id, uuid, node, name, address }))
+        }
         Err(HandshakeError::RejectedBy { rejection, .. }) => Err(JoinerError::Refused { address: to_owned(), refusal: rejection }),
         Err(HandshakeError::Rejected(LinkRejection::Broken)) => Err(JoinerError::NoNode { address: to_owned() }),
-        Err(HandshakeError::Rejected(LinkRejection::Tls)) => {
-            Err(JoinerError::Tls { address: to_owned(), error: io::Error::other("the peer uses TLS, and this node does not") })
-        }
+        Err(HandshakeError::Rejected(LinkRejection::Tls)) => Err(JoinerError::Tls {
+            address: to_owned(),
+            error: io::Error::other("the peer has cluster certificates, and this node has none"),
+        }),
         Err(HandshakeError::Io(error)) if Mismatch::of_certificate(&error).is_some() => {
             Err(JoinerError::Tls { address: to_owned(), error })
         }

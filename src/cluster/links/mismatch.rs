@@ -20,13 +20,13 @@ use crate::interfaces::peers::NodeId;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 pub(crate) enum Mismatch {
     #[error(
-        "the peer closes the connection, so it probably uses no TLS; hint: do not stop another node; to turn cluster TLS on, undo this node's change, then stop all nodes and start them with the new settings"
+        "the peer closes the connection, so it probably has no cluster certificates; hint: do not stop another node; to add certificates, undo this node's change, then stop all nodes and start them with the new settings"
     )]
-    PeerWithoutTls,
+    PeerWithoutCertificates,
     #[error(
-        "the peer uses TLS, and this node does not; hint: do not stop another node; to turn cluster TLS on or off, undo the change, then stop all nodes and start them with the new settings"
+        "the peer has cluster certificates, and this node has none; hint: do not stop another node; to add or remove certificates, undo the change, then stop all nodes and start them with the new settings"
     )]
-    PeerWithTls,
+    PeerWithCertificates,
     #[error(
         "TLS failed ({0}); hint: on every node, cluster.tls_ca must have the authorities of all nodes' certificates, which must be valid"
     )]
@@ -47,7 +47,7 @@ impl Mismatch {
     /// Classifies a failure to start TLS.
     pub(super) fn of_tls(error: &io::Error) -> Option<Mismatch> {
         if matches!(error.kind(), ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset) {
-            return Some(Mismatch::PeerWithoutTls);
+            return Some(Mismatch::PeerWithoutCertificates);
         }
         Mismatch::of_certificate(error)
     }
@@ -55,7 +55,7 @@ impl Mismatch {
     /// Classifies a failure of the handshake that follows.
     pub(super) fn of_handshake(error: &HandshakeError) -> Option<Mismatch> {
         match error {
-            HandshakeError::Rejected(LinkRejection::Tls) => Some(Mismatch::PeerWithTls),
+            HandshakeError::Rejected(LinkRejection::Tls) => Some(Mismatch::PeerWithCertificates),
             HandshakeError::RejectedBy { rejection: LinkRejection::WrongSecret, .. } => Some(Mismatch::Secret),
             HandshakeError::Rejected(LinkRejection::Version) | HandshakeError::RejectedBy { rejection: LinkRejection::Version, .. } => {
                 Some(Mismatch::Version)
@@ -97,7 +97,7 @@ pub(super) async fn probe(shared: &LinkState, node: NodeId) -> Probe {
         match test_handshake(&address, &JoinerConfig { tls: config.tls.clone(), ..joiner }).await {
             Ok(()) => return Probe::Works,
             Err(JoinerError::Refused { refusal: LinkRejection::WrongSecret, .. }) => {}
-            // The open link proves that both nodes use TLS, so only a certificate can be wrong.
+            // The open link proves that both nodes have certificates, so one of those is wrong.
             Err(JoinerError::Tls { error, .. }) => return Mismatch::of_certificate(&error).map_or(Probe::Inconclusive, Probe::Fails),
             Err(_) => return Probe::Inconclusive,
         }

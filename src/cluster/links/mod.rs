@@ -1,7 +1,7 @@
-//! The transport between nodes: one authenticated TCP connection per pair, dialed by the node with the higher ID. Each
+//! The transport between nodes: one TLS connection per pair, dialed by the node with the higher ID. Each
 //! link has a bounded lane for Raft, sessions and snapshots. Payloads are opaque.
 //!
-//! Start at [`Links`]. `handshake` authenticates a connection, `link` runs it, and `lanes` schedules its writes. A
+//! Start at [`Links`]. `connection` secures a connection, `link` runs it, and `lanes` schedules its writes. A
 //! *joiner* is a node that knows the secret but connects without being a member, to discover nodes or to join.
 //! `admission` has the rules that reject copied and rolled-back nodes.
 //!
@@ -11,14 +11,16 @@
 //!   other messages overtake it.
 //! - A gap is always reported: the call returns [`PeerError::NotSent`], or watchers see the link go down.
 //! - Links to a node are numbered. Messages on a later link were sent after those on an earlier one.
-//! - The handshake authenticates the peer. Confidentiality and integrity of later traffic require TLS.
+//! - The handshake authenticates the peer. Later traffic is encrypted, unless the peer runs 0.8.0 without certificates.
 
 mod accepting;
 pub mod admission;
 mod pending_requests;
 mod config;
+mod connection;
 mod dialing;
 mod close_reason;
+mod ephemeral_tls;
 mod frame;
 mod joiner;
 mod joiner_frame;

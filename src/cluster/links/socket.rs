@@ -1,4 +1,4 @@
-//! TCP setup for links: connect timeout, socket options and optional TLS.
+//! TCP setup for links: the connect timeout and socket options.
 
 use socket2::{SockRef, TcpKeepalive};
 use std::io;
@@ -6,11 +6,10 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
-use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
+use tokio_rustls::TlsStream;
 use tracing::debug;
 
 use super::config::LinkTuning;
-use super::tls::{LinkTls, server_name};
 
 /// Limit on unsent data in the kernel, and so on how much can be ahead of an urgent message there.
 const UNSENT_MAX_BYTES: u32 = 128 * 1024;
@@ -33,7 +32,7 @@ impl Duplex for TcpStream {
     }
 }
 
-impl Duplex for TlsStream<TcpStream> {
+impl<S: AsyncRead + AsyncWrite + Send + Unpin + 'static> Duplex for TlsStream<S> {
     fn halves(self: Box<Self>) -> (Reading, Writing) {
         let (reading, writing) = tokio::io::split(*self);
         (Box::new(reading), Box::new(writing))
@@ -81,26 +80,4 @@ pub(crate) fn tune(stream: &TcpStream, tuning: &LinkTuning) {
     if let Err(error) = set {
         debug!(%error, "failed to set a socket option on a link");
     }
-}
-
-/// Wraps an outgoing connection in TLS, if configured.
-///
-/// # Errors
-/// The host is not a valid server name, or the peer's certificate is not accepted.
-pub(crate) async fn secure_dialed(stream: TcpStream, address: &str, tls: Option<&LinkTls>) -> io::Result<Box<dyn Duplex>> {
-    let Some(tls) = tls else { return Ok(Box::new(stream)) };
-    let name =
-        server_name(address).ok_or_else(|| io::Error::new(io::ErrorKind::InvalidInput, "the host is not a valid TLS server name"))?;
-    let stream = TlsConnector::from(tls.client()).connect(name, stream).await?;
-    Ok(Box::new(TlsStream::from(stream)))
-}
-
-/// Wraps an incoming connection in TLS, if configured.
-///
-/// # Errors
-/// The peer does not use TLS, or its certificate is not accepted.
-pub(crate) async fn secure_accepted(stream: TcpStream, tls: Option<&LinkTls>) -> io::Result<Box<dyn Duplex>> {
-    let Some(tls) = tls else { return Ok(Box::new(stream)) };
-    let stream = TlsAcceptor::from(tls.server()).accept(stream).await?;
-    Ok(Box::new(TlsStream::from(stream)))
 }

@@ -9,11 +9,12 @@ use tokio::sync::oneshot;
 use tokio::task::{JoinHandle, JoinSet};
 
 use super::config::{LinkSecret, LinkTuning};
-use super::handshake::{self, Me, RejectedDialer};
+use super::connection::Connection;
+use super::handshake::{Me, RejectedDialer};
 use super::hello::{Hello, HelloExtension, Identity, Role};
 use super::joiner_frame::read;
 use super::rejection::LinkRejection;
-use super::socket::{secure_accepted, tune};
+use super::socket::tune;
 use super::tls::LinkTls;
 use super::unformed::serve_connections;
 use crate::interfaces::peers::NodeId;
@@ -77,7 +78,7 @@ impl Starting {
 
     async fn serve_connection(&self, stream: TcpStream) -> Option<()> {
         tune(&stream, &LinkTuning::default());
-        let mut stream = secure_accepted(stream, self.tls.as_ref()).await.ok()?;
+        let connection = Connection::incoming(stream, self.tls.as_ref()).await.ok()?;
         let Starting { cluster_id, node, uuid, name, .. } = self;
         let identity = Identity { cluster_id, node: *node, uuid, run: EdgeId(0), name, extension: HelloExtension::default() };
         // A member retries and then reaches the links.
@@ -85,7 +86,7 @@ impl Starting {
             Role::Joiner => Ok(None),
             Role::Member | Role::Knock => Err(RejectedDialer::from(LinkRejection::Busy)),
         };
-        handshake::accept(&mut stream, &Me { identity, secret: &self.secret }, check_dialer).await.ok()?;
+        let mut stream = connection.accept(&Me { identity, secret: &self.secret }, check_dialer).await.ok()?.stream;
         // Closing with an unread request would discard the handshake data already sent.
         read(&mut stream).await.ok().map(drop)
     }

@@ -1,4 +1,4 @@
-//! Mutual TLS for links. Both sides verify the peer's certificate against `cluster.tls_ca`.
+//! Mutual TLS with the operator's certificates. Both sides verify the peer's certificate against `cluster.tls_ca`.
 //!
 //! A node's certificate must list the host of its `cluster.advertise` address, a DNS name or IP address, among its
 //! alternative names. It must allow both server and client authentication. Peers still prove the cluster secret inside

@@ -11,12 +11,13 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 
 use super::config::{LinkSecret, LinkTuning};
+use super::connection::Connection;
 use super::frame::Kind;
-use super::handshake::{self, Me, RejectedDialer};
+use super::handshake::{Me, RejectedDialer};
 use super::hello::{HelloExtension, Identity, Role};
 use super::joiner_frame::{read, write};
 use super::rejection::LinkRejection;
-use super::socket::{secure_accepted, tune};
+use super::socket::tune;
 use super::tls::LinkTls;
 use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::EdgeId;
@@ -55,7 +56,7 @@ impl Unformed {
 
     async fn serve_connection(&self, stream: TcpStream) -> Option<()> {
         tune(&stream, &LinkTuning::default());
-        let mut stream = secure_accepted(stream, self.tls.as_ref()).await.ok()?;
+        let connection = Connection::incoming(stream, self.tls.as_ref()).await.ok()?;
         let (uuid, name) = (self.uuid.as_str(), self.name.as_str());
         let identity = Identity { cluster_id: "", node: NodeId(0), uuid, run: EdgeId(0), name, extension: HelloExtension::default() };
         let check_dialer = |hello: &super::hello::Hello<'_>, _| match hello.role {
@@ -65,7 +66,7 @@ impl Unformed {
                 Err(RejectedDialer::from(LinkRejection::WrongCluster))
             }
         };
-        handshake::accept(&mut stream, &Me { identity, secret: &self.secret }, check_dialer).await.ok()?;
+        let mut stream = connection.accept(&Me { identity, secret: &self.secret }, check_dialer).await.ok()?.stream;
         for _ in 0..REQUESTS_MAX {
             let (_, request) = read(&mut stream).await.ok()?;
             let response = match &request[..] {

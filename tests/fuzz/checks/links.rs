@@ -10,7 +10,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::config::LinkSecret;
 use super::frame::{FRAGMENT_MAX_BYTES, Header, Rest};
-use super::handshake::{self, DialRequest, HandshakeError, Me};
+use super::handshake::{self, DialRequest, HandshakeError, Me, Peer};
 use super::hello::{
     BODY_MAX_BYTES, CHALLENGE_BYTES, Hello, HelloExtension, Identity, PREFIX_BYTES, Role, read_challenge, read_identity, read_prefix,
     write_identity,
@@ -79,7 +79,7 @@ pub fn handshake(data: &[u8]) {
     let me = Me { identity, secret: &secret };
     for proves in [None, Some(Side::Dialer)] {
         let mut stream = ScriptedPeer { proves, ..ScriptedPeer::of(data) };
-        match poll_once(handshake::accept(&mut stream, &me, |_, _| Ok(None))) {
+        match poll_once(accept(&mut stream, &me)) {
             Ok((role, peer)) => assert!(proves.is_some() && !peer.name.is_empty() && (role != Role::Joiner || peer.node == NodeId(0))),
             Err(error) => check_error(&error),
         }
@@ -87,12 +87,21 @@ pub fn handshake(data: &[u8]) {
     }
     for proves in [None, Some(Side::Acceptor)] {
         let mut stream = ScriptedPeer { proves, ..ScriptedPeer::of(data) };
-        let request = DialRequest { role: Role::Member, to: NodeId(2) };
-        match poll_once(handshake::dial(&mut stream, &me, request, |_, _| Ok(()))) {
+        match poll_once(dial(&mut stream, &me)) {
             Ok(peer) => assert!(proves.is_some() && !peer.name.is_empty()),
             Err(error) => check_error(&error),
         }
     }
+}
+
+async fn accept(stream: &mut ScriptedPeer<'_>, me: &Me<'_>) -> Result<(Role, Peer), HandshakeError> {
+    let opening = handshake::receive_hello(stream).await?;
+    handshake::finish_accept(stream, me, &opening, |_, _| Ok(None)).await
+}
+
+async fn dial(stream: &mut ScriptedPeer<'_>, me: &Me<'_>) -> Result<Peer, HandshakeError> {
+    let opening = handshake::send_hello(stream, me, DialRequest { role: Role::Member, to: NodeId(2) }).await?;
+    handshake::finish_dial(stream, me, &opening, |_, _| Ok(())).await
 }
 
 fn check_error(error: &HandshakeError) {
@@ -264,10 +273,7 @@ mod tests {
             let secret = LinkSecret::new("the secret of the cluster");
             let me = Me { identity: Identity { node: NodeId(1), name: "n1", uuid: "u1", ..from }, secret: &secret };
             let mut stream = ScriptedPeer { proves: Some(Side::Dialer), ..ScriptedPeer::of(bytes) };
-            assert!(
-                poll_once(handshake::accept(&mut stream, &me, |_, _| Ok(None))).is_ok(),
-                "{name}: the scripted peer's proof was rejected"
-            );
+            assert!(poll_once(accept(&mut stream, &me)).is_ok(), "{name}: the scripted peer's proof was rejected");
         }
         walk("handshake", samples, handshake);
     }

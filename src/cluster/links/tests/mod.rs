@@ -1,5 +1,6 @@
 //! Tests of links over real sockets, in one process.
 
+mod encryption;
 mod failures;
 mod joiners;
 mod lanes;

@@ -8,7 +8,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
 use super::super::handshake::{HandshakeError, Proven};
-use super::super::hello::{PREFIX_BYTES, Role, VERSION};
+use super::super::hello::{OLDEST_VERSION, PREFIX_BYTES, Role};
 use super::super::*;
 use super::support::{Forged, Node, SOON, config, pair, reserve_port, skip_long_timeout, until};
 use crate::cluster::known_disks::{DiskState, OnlyMember};
@@ -323,41 +323,6 @@ async fn slow_handshakes_do_not_block_members() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn replayed_handshake_is_rejected() {
-    let node = node();
-    // Record a member's hello and proof, then replay them against a new challenge.
-    let relay = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    relay.set_nonblocking(true).unwrap();
-    let relay = tokio::net::TcpListener::from_std(relay).unwrap();
-    let relay_address = relay.local_addr().unwrap();
-    let member = tokio::spawn(async move { Forged::MEMBER.dial(relay_address).await.map(|(_, peer)| peer) });
-    let (mut victim, _) = relay.accept().await.unwrap();
-    let mut recorded = Vec::new();
-    let mut challenge = [0; 48];
-    {
-        let mut hello = vec![0; 512];
-        let len = victim.read(&mut hello).await.unwrap();
-        let mut real = TcpStream::connect(node.address).await.unwrap();
-        real.write_all(&hello[..len]).await.unwrap();
-        real.read_exact(&mut challenge).await.unwrap();
-        victim.write_all(&challenge).await.unwrap();
-        let mut proof = [0; 32];
-        victim.read_exact(&mut proof).await.unwrap();
-        recorded.extend_from_slice(&hello[..len]);
-        recorded.extend_from_slice(&proof);
-    }
-    drop(victim);
-    assert!(member.await.unwrap().is_err());
-    let mut again = TcpStream::connect(node.address).await.unwrap();
-    again.write_all(&recorded).await.unwrap();
-    let mut fresh = [0; 48];
-    again.read_exact(&mut fresh).await.unwrap();
-    assert_ne!(fresh, challenge);
-    node.until_rejected(LinkRejection::WrongSecret).await;
-    assert!(node.links.up().is_empty());
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn acceptor_without_the_secret_is_not_trusted() {
     // Node 2 dials an impostor of node 1 that accepts any proof.
     let fake = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -368,7 +333,7 @@ async fn acceptor_without_the_secret_is_not_trusted() {
     assert_ne!(stream.read(&mut hello).await.unwrap(), 0);
     let mut challenge = [0; 48];
     challenge[..8].copy_from_slice(b"engage\x00L");
-    challenge[8..10].copy_from_slice(&VERSION.to_le_bytes());
+    challenge[8..10].copy_from_slice(&OLDEST_VERSION.to_le_bytes());
     stream.write_all(&challenge).await.unwrap();
     let mut proof = [0; 32];
     stream.read_exact(&mut proof).await.unwrap();

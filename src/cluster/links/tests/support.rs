@@ -8,8 +8,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::net::{TcpSocket, TcpStream};
 
-use super::super::handshake::{self, DialRequest, HandshakeError, Me, Peer};
+use super::super::connection::Connection;
+use super::super::handshake::{DialRequest, HandshakeError, Me, Peer};
 use super::super::hello::{HelloExtension, Identity, Role};
+use super::super::socket::Duplex;
 use super::super::*;
 use crate::cluster::known_disks::KnownDisks;
 use crate::interfaces::peers::PeerResponder;
@@ -233,8 +235,8 @@ impl Forged {
         Forged { cluster_id: "", node: 0, uuid: "uuid-g", secret: SECRET, role: Role::Joiner, to: 0, run: 1, sync_count: 0, address: "" };
 
     /// Connects and runs the handshake.
-    pub async fn dial(&self, address: SocketAddr) -> Result<(TcpStream, Peer), HandshakeError> {
-        let mut stream = TcpStream::connect(address).await?;
+    pub async fn dial(&self, address: SocketAddr) -> Result<(Box<dyn Duplex>, Peer), HandshakeError> {
+        let connection = Connection::outgoing(TcpStream::connect(address).await?, "", None).await?;
         let secret = LinkSecret::new(self.secret);
         let extension =
             HelloExtension { began_at: self.sync_count, sync_count: self.sync_count, address: self.address, ..HelloExtension::default() };
@@ -247,7 +249,7 @@ impl Forged {
             extension,
         };
         let me = Me { identity, secret: &secret };
-        let peer = handshake::dial(&mut stream, &me, DialRequest { role: self.role, to: NodeId(self.to) }, |_, _| Ok(())).await?;
-        Ok((stream, peer))
+        let authenticated = connection.dial(&me, DialRequest { role: self.role, to: NodeId(self.to) }, |_, _| Ok(())).await?;
+        Ok((authenticated.stream, authenticated.peer))
     }
 }
