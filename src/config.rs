@@ -67,6 +67,9 @@ pub struct Config {
     pub limits: Limits,
     pub log: Log,
     pub traces: Traces,
+    /// Not a setting. The fingerprint of `secrets.toml`, if the token secret or the cluster secret came from there.
+    #[serde(skip)]
+    pub generated_secrets: Option<String>,
 }
 
 impl Config {

@@ -112,6 +112,8 @@ pub mod names {
     /// Age of the oldest erasure whose data this node has not yet removed from its files, in seconds. 0 if there is
     /// none.
     pub const ERASURE_PENDING_SECONDS: &str = "engage_erasure_pending_seconds";
+    /// 1 for each `folder` of data that was set aside before an erasure.
+    pub const ERASURE_BLOCKED: &str = "engage_erasure_blocked";
     /// Time limit for removing an erased user's data from all files (privacy.erase_within), in seconds.
     pub const ERASE_WITHIN_SECONDS: &str = "engage_erase_within_seconds";
     /// Age of the newest verified scheduled backup, in seconds.

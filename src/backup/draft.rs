@@ -121,7 +121,7 @@ mod tests {
     use super::*;
 
     async fn begin(target: &Path, shards: u16) -> Draft {
-        let header = BackupHeader { cluster_id: "c1".to_owned(), shards, made_at_ms: 7 };
+        let header = BackupHeader { cluster_id: "c1".to_owned(), shards, made_at_ms: 7, generated_secrets: None };
         Draft::begin(&Location::File(target.to_owned()), &header).await.unwrap()
     }
 

@@ -54,6 +54,15 @@ impl Location {
         }
     }
 
+    /// Returns the directory of this file.
+    #[must_use]
+    pub fn parent(&self) -> Location {
+        match self {
+            Location::File(path) => Location::File(path.with_file_name(".")),
+            Location::S3(object) => Location::S3(object.parent()),
+        }
+    }
+
     /// Returns the temporary location of this backup.
     pub(super) fn unfinished(&self) -> Location {
         match self {

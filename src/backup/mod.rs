@@ -10,6 +10,7 @@ mod error;
 mod fetcher;
 mod inventory;
 mod location;
+pub(crate) mod revocations;
 mod s3;
 mod schedule;
 mod transfer;

@@ -3,12 +3,14 @@
 
 use std::time::Duration;
 
+use futures_util::future::OptionFuture;
 use jiff::fmt::friendly::SpanPrinter;
 use metrics::{counter, gauge};
 use tokio::sync::watch;
 use tracing::{error, info, warn};
 
 use super::catalog::Catalog;
+use super::revocations::{self, Copier};
 use super::{BackupError, BackupName, Draft, Fetcher, Location, Origin, Published};
 use crate::config::BackupUrl;
 use crate::shard::backup::file::BackupHeader;
@@ -28,7 +30,7 @@ const OVERDUE_MARGIN: Duration = Duration::from_secs(10);
 /// A reason why scheduled backups need attention. The text contains no credentials.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BackupProblem {
-    /// The error of this node's last attempt to list the destination or to take a backup.
+    /// The error of this node's last attempt to list the destination, to take a backup or to copy revocations.
     #[error("scheduled backups are failing: {0}")]
     Failing(String),
     /// The age of the newest backup in whole seconds, or this node's uptime if it knows of no backup.
@@ -43,7 +45,11 @@ pub struct Schedule {
     pub keep: usize,
     pub cluster_id: String,
     pub shard_count: u16,
+    /// See [`BackupHeader::generated_secrets`].
+    pub generated_secrets: Option<String>,
     pub fetcher: Fetcher,
+    /// `None` with in-memory storage.
+    pub copier: Option<Copier>,
     /// `Some` while this node leads the metadata group.
     pub leading: watch::Receiver<Option<u64>>,
     /// Receives the current problem, or `None` while all is well.
@@ -52,18 +58,26 @@ pub struct Schedule {
 
 impl Schedule {
     /// Runs until dropped.
-    pub async fn run(self) {
+    pub async fn run(mut self) {
         gauge!(names::BACKUP_INTERVAL_SECONDS).set(self.every.as_secs_f64());
         counter!(names::BACKUP_FAILURES_TOTAL).increment(0);
         let (newest_ms, failure) = (watch::Sender::new(None), watch::Sender::new(None));
-        let reporting = report(self.every, newest_ms.subscribe(), failure.subscribe(), self.problem.clone());
+        let copy_failure = watch::Sender::new(None);
+        let failures = [failure.subscribe(), copy_failure.subscribe()];
+        let reporting = report(self.every, newest_ms.subscribe(), failures, self.problem.clone());
+        let copying = OptionFuture::from(self.copier.take().map(|copier| copier.run(copy_failure)));
         let scheduler = Scheduler { schedule: self, directory: None, newest_ms, failure, has_warned_of_others: false };
-        tokio::join!(reporting, scheduler.run());
+        tokio::join!(reporting, copying, scheduler.run());
     }
 
     /// Creates and verifies one backup.
     async fn create(&self, target: &Location, made_at_ms: u64) -> Result<Published, BackupError> {
-        let header = BackupHeader { cluster_id: self.cluster_id.clone(), shards: self.shard_count, made_at_ms };
+        let header = BackupHeader {
+            cluster_id: self.cluster_id.clone(),
+            shards: self.shard_count,
+            made_at_ms,
+            generated_secrets: self.generated_secrets.clone(),
+        };
         let mut draft = Draft::begin(target, &header).await?;
         let published = self.fill(&mut draft).await;
         if published.is_err()
@@ -174,6 +188,8 @@ impl Scheduler {
             warn!(%error, "the backup's temporary file remains");
         }
         prune(directory, catalog.expired(&name, schedule.keep)).await;
+        let oldest_backup_ms = catalog.backups.last().map_or(name.made_at_ms, |oldest| oldest.made_at_ms);
+        prune(directory, revocations::expired(directory, oldest_backup_ms, name.made_at_ms).await?).await;
         Ok(())
     }
 }
@@ -205,7 +221,7 @@ fn age_of(made_at_ms: u64) -> Duration {
 async fn report(
     every: Duration,
     newest_ms: watch::Receiver<Option<u64>>,
-    failure: watch::Receiver<Option<String>>,
+    failures: [watch::Receiver<Option<String>>; 2],
     problem: watch::Sender<Option<BackupProblem>>,
 ) {
     let started = clock::monotonic();
@@ -213,7 +229,7 @@ async fn report(
         let made_at_ms = *newest_ms.borrow();
         let age = made_at_ms.map_or_else(|| clock::monotonic().saturating_duration_since(started), age_of);
         gauge!(names::BACKUP_AGE_SECONDS).set(age.as_secs_f64());
-        let current = find_problem(failure.borrow().clone(), age, every);
+        let current = find_problem(failures.iter().find_map(|failure| failure.borrow().clone()), age, every);
         if *problem.borrow() != current {
             problem.send_replace(current);
         }

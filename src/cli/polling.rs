@@ -1,9 +1,11 @@
 //! Polls the cluster until a condition holds or a timeout expires, showing progress and retrying transient errors.
 
+use std::cell::Cell;
 use std::time::{Duration, Instant};
 
 use anyhow::bail;
 
+use super::output;
 use super::progress::ProgressDisplay;
 use crate::client::{Api, ApiError, Cluster};
 use crate::config::Span;
@@ -74,4 +76,19 @@ impl WaitLimit {
 /// Whether retrying the request may succeed.
 pub(super) fn is_transient(error: &ApiError) -> bool {
     (matches!(error, ApiError::NoAnswer { .. }) && !error.is_distrust()) || error.status() == Some(503) || error.status() == Some(429)
+}
+
+/// How long [`with_retries`] retries an unavailable node.
+const RETRY_TIMEOUT: Span = Span::from_secs(60);
+
+/// Sends one request of a long job, retrying while the node is unavailable.
+pub(super) async fn with_retries<T>(send: impl AsyncFn() -> Result<T, ApiError>) -> Result<T, ApiError> {
+    let has_warned = Cell::new(false);
+    let again = |error: &ApiError| {
+        if is_transient(error) && !has_warned.replace(true) {
+            output::note(format_args!("retrying for up to {RETRY_TIMEOUT}: {error}"));
+        }
+        is_transient(error)
+    };
+    WaitLimit::new(RETRY_TIMEOUT).call(send, again).await
 }

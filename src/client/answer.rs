@@ -193,6 +193,9 @@ pub struct ClusterStatus {
     /// `None` if the responding node is too old to report it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub health: Option<super::ClusterHealth>,
+    /// A fingerprint of the responding node's secrets, if it generated them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub generated_secrets: Option<String>,
 }
 
 /// A zone, and what its loss would stop.

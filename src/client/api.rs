@@ -189,7 +189,16 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`] if the request fails.
     pub async fn forget(&self, user: &str) -> Result<(), ApiError> {
-        self.send(self.request(Method::DELETE, &format!("/v1/users/{}", address::segment(user)))).await.map(drop)
+        self.forget_with_warnings(user).await.map(drop)
+    }
+
+    /// Like [`Api::forget`], but returns the warnings, such as that the ID was merged into a user who still exists.
+    ///
+    /// # Errors
+    /// See [`Api::forget`].
+    pub async fn forget_with_warnings(&self, user: &str) -> Result<Vec<String>, ApiError> {
+        let response = self.send(self.request(Method::DELETE, &format!("/v1/users/{}", address::segment(user)))).await?;
+        Ok(header_warnings(&response))
     }
 
     /// Streams everything that is stored about a user, as one JSON document: `GET /v1/users/{user}/export`.

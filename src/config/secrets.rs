@@ -3,6 +3,7 @@
 
 use rand::distr::{Alphanumeric, SampleString as _};
 use serde::Deserialize;
+use sha2::{Digest as _, Sha256};
 use std::fs::{self, DirBuilder, OpenOptions};
 use std::io::{self, Write as _};
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _, PermissionsExt as _};
@@ -76,7 +77,7 @@ pub(crate) fn read(data_dir: &Path) -> Result<Option<Secrets>, SecretsError> {
     read_file(data_dir.join(FILE_NAME))
 }
 
-fn read_file(path: PathBuf) -> Result<Option<Secrets>, SecretsError> {
+pub(crate) fn read_file(path: PathBuf) -> Result<Option<Secrets>, SecretsError> {
     let failed = |error| SecretsError::File { path: path.clone(), verb: "read", error };
     let mut file = match fs::File::open(&path) {
         Ok(file) => file,
@@ -97,6 +98,17 @@ pub(crate) fn are_configured(config: &Config) -> bool {
     config.auth.has_token_key() && !config.auth.api_keys.is_empty() && config.cluster.secret.is_some()
 }
 
+/// Whether the configuration lacks a secret on which tokens, links or webhooks depend.
+pub(crate) fn would_generate(config: &Config) -> bool {
+    !config.auth.has_token_key() || config.cluster.secret.is_none()
+}
+
+/// Identifies a set of generated secrets by its cluster secret, without revealing it.
+pub(crate) fn fingerprint(cluster_secret: &Secret) -> String {
+    let digest = Sha256::new_with_prefix("engage secrets fingerprint").chain_update(cluster_secret.expose()).finalize();
+    data_encoding::HEXLOWER.encode(&digest[..8])
+}
+
 /// Fills in missing secrets from the secrets file, creating the file if necessary. Does no I/O if all secrets are
 /// configured.
 ///
@@ -111,6 +123,9 @@ pub fn fill(config: &mut Config) -> Result<Origin, SecretsError> {
         Some(stored) => (stored, Origin::Kept(path)),
         None => create(&config.node.data_dir, path)?,
     };
+    if would_generate(config) {
+        config.generated_secrets = Some(fingerprint(&secrets.cluster.secret));
+    }
     if !config.auth.has_token_key() {
         config.auth.jwt_secret = Some(secrets.auth.jwt_secret);
     }

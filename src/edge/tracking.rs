@@ -55,6 +55,7 @@ fn refusal(error: EventError) -> Rejection {
     match error {
         EventError::Full => Rejection::new(Code::Unavailable, "the user's shard is full"),
         EventError::SignedOut => Rejection::new(Code::Unauthorized, error.to_string()),
+        EventError::Erased => Rejection::new(Code::BadRequest, error.to_string()),
         EventError::Call(CallError::Overloaded) => Rejection::new(Code::RateLimited, "too many requests are queued for this user"),
         EventError::Call(_) | EventError::Read(_) => {
             Rejection::new(Code::Unavailable, "a shard did not respond; hint: send the event again")

@@ -32,6 +32,7 @@ pub mod codes {
     pub(crate) const CERTIFICATE_EXPIRED: &str = "certificate_expired";
     pub(crate) const HANDSHAKE_FAILING: &str = "handshake_failing";
     pub(crate) const WEBHOOK_UNDECRYPTABLE: &str = "webhook_undecryptable";
+    pub(crate) const ERASURE_BLOCKED: &str = "erasure_blocked";
 
     // Reported by a node as a warning.
     pub(crate) const RETENTION_BEHIND: &str = "retention_behind";

@@ -106,7 +106,7 @@ impl Ledger {
         }
         let mut effects = Vec::new();
         self.storage_effects = StorageEffects::default();
-        let reply = self.reject_erased_token(&command).unwrap_or_else(|| match self.redirect(command) {
+        let reply = self.reject_revoked(&command).unwrap_or_else(|| match self.redirect(command) {
             Ok(command) => self.execute(command, &mut effects),
             Err(redirected) => Reply::Merged(redirected),
         });
@@ -145,6 +145,7 @@ impl Ledger {
         let has_room_for_late_records = self.has_room_for_late_records();
         let user = self.users.get_mut(id)?;
         let before = UserTotals::of(user);
+        let expiring_sign_out = user.expiring_sign_out(self.now);
         self.campaigns.is_counting_sample = id.is_sample() && self.settings.version.separates_sample_user();
         let bytes_left = visitors::ledger_bytes_max(user, &self.settings).saturating_sub(self.counts.ledger_bytes);
         let mut context = Context {
@@ -181,6 +182,7 @@ impl Ledger {
             self.users.remove(id);
         }
         self.update_indexes(id, before, after);
+        self.keep_expiring_sign_out(id, expiring_sign_out);
         Some(result)
     }
 

@@ -1,16 +1,18 @@
 //! Backup and restore entry points for the command line. They start no node.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 pub use crate::ledger::model::ids::ShardId;
 pub(crate) use crate::shard::backup::data_dir::DataDirs;
 pub use crate::shard::backup::file::{BackupHeader, Writer};
 pub use crate::shard::backup::restore::Summary;
-pub(crate) use crate::shard::backup::restore::{Input, RestoreError, check};
+pub(crate) use crate::shard::backup::restore::{Input, RestoreError, check, read_header};
 
 use super::{drill, file_ownership};
 use crate::config::Config;
 use crate::ledger::Ledger;
+pub(crate) use crate::ledger::responses::revocation::{Revocation, RevocationKind};
 use crate::services::webhooks;
 use crate::shard::ShardError;
 use crate::shard::backup::restore::{self, NewNode};
@@ -31,7 +33,7 @@ pub(crate) fn make_room(data_dir: &Path) -> Result<Option<PathBuf>, RestoreError
 /// # Errors
 /// Returns [`RestoreError`] if the backup or the directory is unusable.
 pub fn restore(file: &Path, config: &Config, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
-    restore_with_contacts(Input::open(file)?, config, done).map(|restored| restored.summary)
+    restore_with_contacts(Input::open(file)?, config, &BTreeSet::new(), done).map(|restored| restored.summary)
 }
 
 /// A completed restore.
@@ -39,20 +41,31 @@ pub(crate) struct Restored {
     pub summary: Summary,
     /// Describes each receiver, store and provider that the restored node contacts once it starts.
     pub contacts: Vec<String>,
+    /// The revocations that were newer than the backup.
+    pub repeated: Vec<Revocation>,
 }
 
-/// Like [`restore`], but reads from `input`, and also finds what the restored node will contact.
-pub(crate) fn restore_with_contacts(input: Input, config: &Config, done: impl FnMut(u16)) -> Result<Restored, RestoreError> {
+/// Like [`restore`], but reads from `input`, repeats `revocations`, and finds what the restored node will contact.
+pub(crate) fn restore_with_contacts(
+    input: Input,
+    config: &Config,
+    revocations: &BTreeSet<Revocation>,
+    done: impl FnMut(u16),
+) -> Result<Restored, RestoreError> {
     let (data_dir, name) = (&config.node.data_dir, &config.node.name);
-    let node = NewNode { data_dir, shard_count: config.cluster.shards, name, new_note: webhooks::restored_note };
+    let node = NewNode { data_dir, shard_count: config.cluster.shards, name, new_note: webhooks::restored_note, revocations };
     let mut destinations = Vec::new();
-    let find_webhooks = |ledger: &Ledger| destinations.extend(webhooks::destinations(&ledger.feed_state()));
-    let restored = restore::restore(input, &node, find_webhooks, done);
+    let mut repeated = Vec::new();
+    let inspect = |ledger: &Ledger, missed: &[Revocation]| {
+        destinations.extend(webhooks::destinations(&ledger.feed_state()));
+        repeated.extend(missed);
+    };
+    let restored = restore::restore(input, &node, inspect, done);
     // Run this after a failure too, because the lock file may be new.
     let transferred = file_ownership::leave_to_owner(node.data_dir);
     let summary = restored?;
     let transfer_error = |source| ShardError::Io { what: "changing the ownership of", path: node.data_dir.to_owned(), source };
     // The restore itself is complete at this point.
     transferred.map_err(|source| RestoreError::Directory(transfer_error(source)))?;
-    Ok(Restored { summary, contacts: drill::contacts(config, &destinations) })
+    Ok(Restored { summary, contacts: drill::contacts(config, &destinations), repeated })
 }

@@ -15,6 +15,7 @@ use super::node_metrics::LocalMetricsReader;
 use super::raft_gate::{GatedPeers, GatedService};
 use super::session_inbox::SessionInbox;
 use super::{NodeError, wiring};
+use crate::backup::revocations::Copier;
 use crate::backup::{BackupProblem, Exports, Fetcher, Schedule};
 use crate::cluster::balancer::Balancer;
 use crate::cluster::balancer::ops::{Leaders, ServeSteps};
@@ -318,8 +319,12 @@ fn router(config: &Config, components: &ClusterParts) -> Router {
 
 /// Returns `None` if scheduled backups are off.
 fn backup_schedule(config: &Config, components: &ClusterParts, exports: Arc<Exports>) -> Option<Schedule> {
+    let url = config.backup.url.clone()?;
+    let node_uuid = components.shards.node_uuid().to_owned();
     Some(Schedule {
-        url: config.backup.url.clone()?,
+        copier: components.shards.revocations().map(|journal| Copier { url: url.clone(), journal, node_uuid }),
+        generated_secrets: config.generated_secrets.clone(),
+        url,
         every: config.backup.every.duration(),
         keep: config.backup.keep as usize,
         cluster_id: components.shards.cluster_id().to_owned(),

@@ -102,6 +102,7 @@ impl HealthMonitor {
         problems.extend(self.check_response_store());
         problems.extend(self.ledgers.check(&self.shards));
         problems.extend(self.check_retention());
+        problems.extend(self.check_erasures());
         problems.extend(self.check_webhook_secrets());
         problems.extend_from_slice(&self.credential_problems.borrow());
         problems
@@ -166,6 +167,13 @@ impl HealthMonitor {
     fn check_response_store(&self) -> Option<HealthProblem> {
         let detail = "the response store is full or nearly full; hint: export and delete old campaigns, or raise responses.max_bytes";
         self.campaigns.is_store_nearly_full().then(|| HealthProblem::new(codes::RESPONSE_STORE_NEARLY_FULL, detail))
+    }
+
+    fn check_erasures(&self) -> Option<HealthProblem> {
+        let folders: Vec<String> = self.shards.folders_blocking_erasure().iter().map(|folder| folder.display().to_string()).collect();
+        let hint = "save the answers that you still need from it, then delete it";
+        let detail = || format!("an erasure cannot reach the old data in {}; hint: {hint}", folders.join(" and "));
+        (!folders.is_empty()).then(|| HealthProblem::new(codes::ERASURE_BLOCKED, detail()))
     }
 
     /// A receiver that fails is not a problem of the cluster, but a secret that this node cannot decrypt is.

@@ -28,7 +28,7 @@ pub struct Claims {
     pub device: Option<DeviceId>,
     /// Wall-clock ms since the epoch.
     pub expires_at_ms: u64,
-    /// The `iat` claim in whole seconds since the epoch, or 0 if absent.
+    /// The `iat` claim, or else `nbf`, in whole seconds since the epoch. 0 if the token has neither.
     pub issued_at: u64,
     /// The user's tags, for campaign audiences.
     pub tags: Tags,

@@ -52,6 +52,8 @@ pub enum EventError {
     Full,
     #[error("the user signed out after this token was issued")]
     SignedOut,
+    #[error("skipped, because the user was erased after this happened")]
+    Erased,
     #[error(transparent)]
     Call(#[from] CallError),
     #[error(transparent)]
@@ -257,6 +259,7 @@ impl Events {
                 }
                 Reply::Track(TrackReply::Full) => return Err(EventError::Full),
                 Reply::Track(TrackReply::SignedOut) => return Err(EventError::SignedOut),
+                Reply::Erased => return Err(EventError::Erased),
                 _ if clock::monotonic() >= deadline => return Err(CallError::Unavailable.into()),
                 _ if is_retry => tokio::time::sleep(RETRY_PAUSE).await,
                 _ => is_retry = true,

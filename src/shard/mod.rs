@@ -49,6 +49,7 @@ pub(crate) mod group;
 pub(crate) mod state;
 mod responses;
 mod erasure;
+pub(crate) mod revocations;
 mod machine;
 pub(crate) mod files;
 pub(crate) mod backup;

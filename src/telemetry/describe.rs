@@ -65,6 +65,7 @@ pub(super) const HELP: &[(&str, &str)] = &[
         names::RETENTION_LAG_SECONDS,
         "How far the deletion of expired responses is behind, in seconds. The owner of shard 0 reports it while retention is on. Otherwise it is 0.",
     ),
+    (names::ERASURE_BLOCKED, "1 while data that was set aside may hold erased users, by folder. Delete the folder to finish the erasure."),
     (
         names::ERASURE_PENDING_SECONDS,
         "Age of the oldest erasure whose data this node has not yet removed from its files, in seconds. 0 if there is none.",

@@ -109,7 +109,8 @@ const LEDGER_EXCEPTIONS: &[(&str, &str)] = &[
 const SHARD_LAYERS: &[&str] = &[
     "raft_runtime types error config timeouts hash files",
     "log",
-    "data_dir erasure",
+    "data_dir revocations",
+    "erasure",
     "state snapshot/format",
     "responses",
     "snapshot",

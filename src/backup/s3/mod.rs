@@ -77,6 +77,11 @@ impl Object {
         if self.key.is_empty() { self.with_suffix(name) } else { self.with_suffix(&format!("/{name}")) }
     }
 
+    pub(super) fn parent(&self) -> Object {
+        let key = self.key.rsplit_once('/').map_or("", |(parent, _)| parent);
+        Object { bucket: Arc::clone(&self.bucket), key: key.to_owned() }
+    }
+
     pub(super) fn with_suffix(&self, suffix: &str) -> Object {
         Object { bucket: Arc::clone(&self.bucket), key: format!("{}{suffix}", self.key) }
     }

@@ -2,6 +2,7 @@
 
 pub(super) mod publish;
 pub(super) mod user;
+mod user_erase;
 pub(super) mod audience;
 pub(super) mod audit;
 pub(super) mod settings;

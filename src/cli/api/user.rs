@@ -1,8 +1,9 @@
-//! `engage user`: reads and sets attributes, sends events, and explains which campaigns a user gets.
+//! `engage user`: reads and sets attributes, sends events, explains which campaigns a user gets, and erases users.
 
 use clap::{Args, Subcommand};
 use serde_json::{Map, Value};
 
+use super::user_erase::Erase;
 use crate::cli::target::{Permission, Target};
 use crate::cli::{escape, output, value_parsers};
 use crate::client::Track;
@@ -21,6 +22,8 @@ enum UserVerb {
     Track(TrackEvent),
     /// Show why each campaign is or is not shown to a user
     Explain(UserArgs),
+    /// Erase users with all their data and responses
+    Erase(Erase),
 }
 
 #[derive(Debug, Args)]
@@ -65,6 +68,7 @@ impl Users {
             UserVerb::Attributes(attributes) => attributes.run().await,
             UserVerb::Track(track) => track.run().await,
             UserVerb::Explain(args) => explain(args).await,
+            UserVerb::Erase(erase) => erase.run().await,
         }
     }
 }

@@ -16,7 +16,7 @@ use crate::cli::polling::{WaitLimit, is_transient};
 use crate::cli::progress::ProgressDisplay;
 use crate::cli::target::{Permission, Target};
 use crate::client::{Api, ApiError, Copied, Pieces};
-use crate::config::Span;
+use crate::config::{Span, secrets};
 use crate::node::backup::{BackupHeader, DataDirs};
 use crate::util::clock;
 
@@ -73,15 +73,8 @@ impl Backup {
         {
             bail!("{file} already exists; hint: a backup never overwrites a file, choose another name");
         }
-        let (cluster_id, shard_count, source) = if self.from_data_dir.is_empty() {
-            let api = self.target.api(Permission::Admin)?;
-            let cluster = api.cluster().await?;
-            (cluster.cluster_id, u16::try_from(cluster.shards.len()).context("the cluster reports too many shards")?, Source::Cluster(api))
-        } else {
-            let directories = data_dirs::open(&self.from_data_dir).await?;
-            (directories.cluster_id.clone(), directories.shard_count(), Source::DataDirs(directories))
-        };
-        let made_at_ms = clock::wall_ms();
+        let (header, source) = self.open_source().await?;
+        let BackupHeader { cluster_id, shards: shard_count, made_at_ms, .. } = header.clone();
         let file = match argument {
             BackupArgument::Single(file) => file,
             BackupArgument::Directory(directory) => {
@@ -91,7 +84,6 @@ impl Backup {
         };
         let shards = output::count(shard_count.into(), "shard");
         output::note(format_args!("copying {shards} of cluster {cluster_id} to {file}"));
-        let header = BackupHeader { cluster_id: cluster_id.clone(), shards: shard_count, made_at_ms };
         let Published { summary, bytes, cleanup_error } = create(&source, &file, &header).await?;
         if let Some(error) = cleanup_error {
             output::note(format_args!("warning: {error}"));
@@ -106,7 +98,35 @@ impl Backup {
         output::note(format_args!(
             "verified {file}: {shards} of cluster {cluster_id}, {users}, {waiting} unsettled direct deliveries, {bytes} bytes\nthe backup contains user data; store it securely"
         ));
+        if header.generated_secrets.is_some() {
+            output::note(format_args!(
+                "a restore also needs {} from the node's data directory; hint: keep a copy on another machine, apart from the backups",
+                secrets::FILE_NAME
+            ));
+        }
         Ok(())
+    }
+
+    /// Returns the header of a backup that starts now, and the source of its shards.
+    async fn open_source(&self) -> anyhow::Result<(BackupHeader, Source)> {
+        let made_at_ms = clock::wall_ms();
+        if let Some(first) = self.from_data_dir.first() {
+            let directories = data_dirs::open(&self.from_data_dir).await?;
+            let generated_secrets = data_dirs::generated_secrets(first);
+            let header = BackupHeader {
+                cluster_id: directories.cluster_id.clone(),
+                shards: directories.shard_count(),
+                made_at_ms,
+                generated_secrets,
+            };
+            return Ok((header, Source::DataDirs(directories)));
+        }
+        let api = self.target.api(Permission::Admin)?;
+        let status = api.cluster_status().await?;
+        let shards = u16::try_from(status.cluster.shards.len()).context("the cluster reports too many shards")?;
+        let header =
+            BackupHeader { cluster_id: status.cluster.cluster_id, shards, made_at_ms, generated_secrets: status.generated_secrets };
+        Ok((header, Source::Cluster(api)))
     }
 }
 

@@ -3,7 +3,7 @@
 use std::fs::Permissions;
 use std::io::{self, BufWriter, Write};
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context, anyhow};
@@ -12,6 +12,7 @@ use tokio::task::spawn_blocking;
 
 use crate::backup::Draft;
 use crate::cli::output;
+use crate::config::secrets;
 use crate::node::backup::{DataDirs, ShardId};
 use crate::util::clock;
 
@@ -24,6 +25,17 @@ pub(in crate::cli) async fn open(paths: &[PathBuf]) -> anyhow::Result<Arc<DataDi
     let directories = opened.map_err(|_| anyhow!("a log is too damaged to open; hint: name the other directories without it"))??;
     warn_of_skipped(&directories.skipped);
     Ok(Arc::new(directories))
+}
+
+/// Returns the fingerprint of the secrets that a node generated. An unusable file must not prevent a recovery.
+pub(in crate::cli) fn generated_secrets(data_dir: &Path) -> Option<String> {
+    match secrets::read(data_dir) {
+        Ok(stored) => stored.map(|stored| secrets::fingerprint(&stored.cluster.secret)),
+        Err(error) => {
+            output::note(format_args!("warning: {error}"));
+            None
+        }
+    }
 }
 
 /// Appends every shard to `draft`.

@@ -5,3 +5,5 @@ pub(super) mod argument;
 pub(super) mod data_dirs;
 pub(super) mod inspect;
 pub(super) mod restore;
+mod restore_revocations;
+mod restore_secrets;

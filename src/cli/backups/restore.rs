@@ -8,14 +8,14 @@ use clap::Args;
 use serde_json::json;
 
 use super::argument::{Source, warn_if_future};
+use super::restore_revocations::{self, Repeated};
+use super::restore_secrets::SecretsOptions;
 use crate::backup::{BackupError, Location, StoredBackup};
 use crate::cli::progress::ProgressDisplay;
 use crate::cli::{escape, output};
 use crate::config::{Config, Storage};
-use crate::node::backup::{self, RestoreError, Restored, Summary};
+use crate::node::backup::{self, RestoreError, Restored, Revocation, Summary};
 
-const UNDONE_CHANGES_REMINDER: &str =
-    "the restore undoes later erasures, response deletions and sign-outs; hint: repeat them once the cluster is running";
 const DATA_DIR_VARIABLE: &str = "ENGAGE_NODE__DATA_DIR";
 
 #[derive(Debug, Args)]
@@ -28,6 +28,11 @@ pub(in crate::cli) struct Restore {
     /// Move any existing node data to the set-aside folder in the data directory
     #[arg(long)]
     set_aside: bool,
+    #[command(flatten)]
+    secrets: SecretsOptions,
+    /// Do not repeat the erasures, response deletions and sign-outs that are newer than the backup
+    #[arg(long)]
+    skip_revocations: bool,
     /// Print the summary as JSON
     #[arg(long)]
     json: bool,
@@ -41,28 +46,34 @@ impl Restore {
         }
         let data_dir = config.node.data_dir.display();
         let file = self.choose(config.cluster.shards).await?;
+        let header = file.read(backup::read_header).await?;
+        self.secrets.provide(&config, header.generated_secrets.as_deref())?;
+        let revocations = if self.skip_revocations { BTreeSet::new() } else { restore_revocations::find(&config, &file).await? };
         if self.set_aside
             && let Some(moved_to) = backup::make_room(&config.node.data_dir)?
         {
             output::note(format_args!("moved the old data from {data_dir} to {}", moved_to.display()));
         }
         output::note(format_args!("restoring {file} into {data_dir}"));
-        let Restored { summary, contacts } = restore(&file, config.clone()).await?;
+        let Restored { summary, contacts, repeated } = restore(&file, config.clone(), revocations).await?;
+        let repeated = Repeated::count(&repeated);
         let from = &summary.header;
         warn_if_future(&file, from.made_at_ms);
         if self.json {
             output::json(
                 &json!({ "data_dir": config.node.data_dir, "from_cluster_id": from.cluster_id, "made_at": from.made_at_ms, "shards": from.shards,
-                "users": summary.users, "buffered_deliveries": summary.buffered_deliveries, "file": file.to_string(), "contacts": contacts }),
+                "users": summary.users, "buffered_deliveries": summary.buffered_deliveries, "file": file.to_string(), "contacts": contacts,
+                "repeated": repeated }),
             )?;
         }
         // Without the variable, the printed commands would start a node from the configured directory.
         let overridden_dir = std::env::var_os(DATA_DIR_VARIABLE).map(|_| config.node.data_dir.as_path());
         output::note(format_args!(
-            "{data_dir} now holds {} from cluster {} as of {}, ready to start as a new single-node cluster\n{UNDONE_CHANGES_REMINDER}\n{}{}",
+            "{data_dir} now holds {} from cluster {} as of {}, ready to start as a new single-node cluster\n{}\n{}{}",
             output::count(summary.users, "user"),
             from.cluster_id,
             output::time(from.made_at_ms),
+            repeated.describe(),
             contact_lines(&contacts),
             next(self.config.as_deref(), overridden_dir, &config.cluster_address(config.cluster.listen.port())),
         ));
@@ -116,10 +127,12 @@ async fn check(file: &Location, shard_count: u16) -> Result<Summary, BackupError
     .await
 }
 
-async fn restore(file: &Location, config: Config) -> Result<Restored, BackupError> {
+async fn restore(file: &Location, config: Config, revocations: BTreeSet<Revocation>) -> Result<Restored, BackupError> {
     file.read(move |input| {
         let mut display = ProgressDisplay::new();
-        backup::restore_with_contacts(input, &config, |done| display.count(done.into(), config.cluster.shards.into(), "shards restored"))
+        backup::restore_with_contacts(input, &config, &revocations, |done| {
+            display.count(done.into(), config.cluster.shards.into(), "shards restored")
+        })
     })
     .await
 }

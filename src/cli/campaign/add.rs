@@ -1,23 +1,18 @@
 //! `engage campaign add`: adds users to a listed audience.
 
-use std::cell::Cell;
 use std::path::PathBuf;
 
 use anyhow::{Context as _, bail};
 use clap::Args;
 
 use super::contents;
-use crate::cli::polling::{WaitLimit, is_transient};
+use crate::cli::polling::with_retries;
 use crate::cli::target::{Permission, Target};
 use crate::cli::user_list::ListOptions;
 use crate::cli::{output, value_parsers};
-use crate::client::ApiError;
-use crate::config::Span;
 
 /// The maximum number of users per request.
 pub(super) const BATCH_USERS_MAX: usize = 10_000;
-/// How long to retry an unavailable node while adding users.
-const RETRY_TIMEOUT: Span = Span::from_secs(60);
 /// A full ledger rejects all further users with the same message, which is printed only this often.
 const SHOWN_WITHOUT_ROOM_MAX: u64 = 20;
 
@@ -90,16 +85,4 @@ impl Add {
             Ok(())
         }
     }
-}
-
-/// Sends one batch of users, retrying while the node is unavailable.
-pub(super) async fn with_retries<T>(send: impl AsyncFn() -> Result<T, ApiError>) -> Result<T, ApiError> {
-    let has_warned = Cell::new(false);
-    let again = |error: &ApiError| {
-        if is_transient(error) && !has_warned.replace(true) {
-            output::note(format_args!("retrying for up to {RETRY_TIMEOUT}: {error}"));
-        }
-        is_transient(error)
-    };
-    WaitLimit::new(RETRY_TIMEOUT).call(send, again).await
 }

@@ -8,8 +8,9 @@ use clap::Args;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::add::{BATCH_USERS_MAX, with_retries};
+use super::add::BATCH_USERS_MAX;
 use super::{OutputOptions, contents};
+use crate::cli::polling::with_retries;
 use crate::cli::progress::ProgressDisplay;
 use crate::cli::target::Permission;
 use crate::cli::user_list::{DateOptions, ListOptions};

@@ -217,7 +217,7 @@ fn read_json(file: &std::path::Path) -> anyhow::Result<Box<RawValue>> {
     value_parsers::as_written(&text).with_context(|| format!("{} is not JSON", file.display()))
 }
 
-fn contents(file: &std::path::Path) -> anyhow::Result<Vec<u8>> {
+pub(super) fn contents(file: &std::path::Path) -> anyhow::Result<Vec<u8>> {
     if file.as_os_str() == "-" {
         let mut all = Vec::new();
         std::io::stdin().lock().read_to_end(&mut all)?;

@@ -38,6 +38,8 @@ pub struct Cluster {
     request_timeout: Duration,
     /// Warnings about this node's configuration.
     advice: Vec<String>,
+    /// The fingerprint of this node's generated secrets.
+    generated_secrets: Option<String>,
     /// URL scheme of the nodes' HTTP ports. Either all nodes of a cluster use TLS there, or none does.
     pub(crate) scheme: &'static str,
 }
@@ -61,6 +63,7 @@ impl Cluster {
             metrics_requests: Arc::new(Semaphore::new(METRICS_REQUESTS_MAX)),
             request_timeout,
             advice: Vec::new(),
+            generated_secrets: None,
             scheme: "http",
         }
     }
@@ -81,6 +84,12 @@ impl Cluster {
     #[must_use]
     pub(crate) fn with_advice(self, advice: Option<String>) -> Cluster {
         Cluster { advice: advice.into_iter().collect(), ..self }
+    }
+
+    /// Sets the fingerprint of this node's generated secrets.
+    #[must_use]
+    pub(crate) fn with_generated_secrets(self, generated_secrets: Option<String>) -> Cluster {
+        Cluster { generated_secrets, ..self }
     }
 
     /// Starts a change that puts the named node into `state`. A dry run only returns the warnings.
@@ -117,6 +126,11 @@ pub(crate) struct ClusterBody {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = false)]
     pub advice: Vec<String>,
+    /// A fingerprint of the responding node's `secrets.toml`. Omitted if its token key and cluster secret are
+    /// configured. A backup records it, so that a restore notices when those secrets are missing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub generated_secrets: Option<String>,
 }
 
 /// The verdict on a cluster. Nodes that reach each other agree on it, even without a quorum.
@@ -218,7 +232,7 @@ pub(crate) struct ChangeBody {
 )]
 pub async fn cluster(cluster: web::Data<Cluster>) -> HttpResponse {
     let advice = cluster.advice.iter().cloned().chain(cluster.members.warnings()).collect();
-    HttpResponse::Ok().json(ClusterBody { advice, ..to_body(cluster.members.view()) })
+    HttpResponse::Ok().json(ClusterBody { advice, generated_secrets: cluster.generated_secrets.clone(), ..to_body(cluster.members.view()) })
 }
 
 /// Drain a node
@@ -289,6 +303,7 @@ fn to_body(view: ClusterView) -> ClusterBody {
         shards,
         zones,
         advice: Vec::new(),
+        generated_secrets: None,
     }
 }
 

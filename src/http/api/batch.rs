@@ -15,7 +15,7 @@ use serde::Serialize;
 use tracing::warn;
 use utoipa::ToSchema;
 
-use super::{merge, targeting};
+use super::{batch_erasures, merge, targeting};
 use crate::http::middleware::auth::Caller;
 use crate::http::problem::Problem;
 use crate::http::request::batch_body::{BODY_MAX_BYTES, Encoding};
@@ -102,7 +102,7 @@ pub(crate) struct BatchResult {
     pub accepted: u64,
     /// Number of messages of other types.
     pub ignored: u64,
-    /// Number of messages that are invalid or exceed a limit.
+    /// Number of messages that are invalid, exceed a limit, or are from before their user's erasure.
     pub rejected: u64,
     /// The first 100 rejected messages.
     pub errors: Vec<BatchError>,
@@ -187,9 +187,10 @@ async fn process(api: &Api, merges: &Merges, request: &HttpRequest, payload: web
     // The closure holds the permit, because it keeps running if the caller disconnects.
     let parsing = web::block(move || (parse(), permit));
     let (batch, _permit) = parsing.await.map_err(|error| Problem::new(Code::Internal, format!("cannot parse the batch: {error}")))?;
-    let Batch { total, ignored, unnamed, mut rejections, sequences } = batch?;
+    let Batch { total, ignored, unnamed, mut rejections, mut sequences } = batch?;
 
     api.limits.publish_batch(&caller, sequences.iter().map(Vec::len).sum())?;
+    batch_erasures::skip_erased(api, &mut sequences, &mut rejections).await?;
     let runner = &Runner { api, merges, triggers };
     let in_flight_max = users_in_flight_max(&sequences);
     let (lone_identifies, sequences): (Vec<_>, Vec<_>) = sequences.into_iter().partition(|items| lone_identify(items).is_some());

@@ -23,6 +23,7 @@ pub(super) mod outcome_streams;
 pub(super) mod readers;
 pub(super) mod webhooks;
 pub(super) mod batch;
+mod batch_erasures;
 pub(super) mod audit;
 pub(super) mod settings;
 pub(super) mod topics;

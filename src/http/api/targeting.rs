@@ -115,6 +115,7 @@ pub(crate) fn changed_attributes(api: &Api, reply: Reply) -> Result<Attributes, 
         Reply::Attributes(AttributesReply::Set(attributes)) => Ok(attributes),
         Reply::Attributes(AttributesReply::TooLarge) => Err(BodyError::from(AttributesError::TooLarge).into()),
         Reply::Attributes(AttributesReply::Full) => Err(event_problem(api, EventError::Full)),
+        Reply::Erased => Err(event_problem(api, EventError::Erased)),
         _ => Err(Problem::new(Code::Internal, "unexpected ledger reply to a change of attributes")),
     }
 }
@@ -150,6 +151,7 @@ pub(crate) fn event_problem(api: &Api, error: EventError) -> Problem {
     match error {
         EventError::Full => Problem::ledger_full(error.to_string()),
         EventError::SignedOut => Problem::new(Code::Unauthorized, error.to_string()),
+        EventError::Erased => Problem::new(Code::BadRequest, error.to_string()),
         EventError::Call(error) => api.unavailable(error),
         EventError::Read(error) => error.into(),
     }

@@ -15,6 +15,7 @@ use crate::ledger::model::view::{DeliveryView, DeviceView, EngagementView, UserV
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::protocol::api::fields::{BodyError, Fields};
 use crate::protocol::code::Code;
+use crate::services::campaigns::Campaigns;
 use crate::services::merges::Merges;
 use crate::session::messages::LinkRevocation;
 use crate::util::clock;
@@ -85,16 +86,22 @@ pub(super) fn device_body(api: &Api, device: DeviceView) -> DeviceBody {
 ///
 /// Deletes the user's ledger records, replay buffer and responses, including those of merged IDs, and closes the user's
 /// connections. Running nodes remove the data from their files within `privacy.erase_within`. If the ID was merged into
-/// another user, that user is not erased, and `Engage-Warning` names that user.
+/// another user, that user loses the ID's answers but is not erased, and `Engage-Warning` names that user.
 #[utoipa::path(
     delete, path = "/v1/users/{user}", tag = "users", operation_id = "forgetUser",
     params(schemas::UserPath),
     responses((status = 204, description = "The user was erased.")),
 )]
-pub(crate) async fn forget(api: web::Data<Api>, merges: web::Data<Merges>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub(crate) async fn forget(
+    api: web::Data<Api>,
+    merges: web::Data<Merges>,
+    campaigns: web::Data<Campaigns>,
+    request: HttpRequest,
+) -> Result<HttpResponse, Problem> {
     let user = input::user(&request)?;
-    // This comes first, because the erasure removes the pointer to the target.
+    // These two come first, because the erasure removes the pointer to the target.
     let target = api.now_known_as(&user).await?;
+    campaigns.delete_merged_answers(&user).await.map_err(|error| api.unavailable(error))?;
     merges.forget(&user).await.map_err(|error| merge::to_problem(&api, error))?;
     if target != user {
         let warning =
@@ -239,8 +246,8 @@ pub(crate) async fn reset(api: web::Data<Api>, request: HttpRequest, payload: we
 
 /// Sign a user out
 ///
-/// Once the response is sent, all nodes reject the user's earlier tokens for 90 days, and connections that use them are
-/// closed. A token without `iat` counts as earlier.
+/// Once the response is sent, all nodes reject the user's earlier tokens permanently, and connections that use them are
+/// closed. A token without `iat` or `nbf` counts as earlier.
 #[utoipa::path(
     post, path = "/v1/users/{user}/sign-out", tag = "users", operation_id = "signOut",
     params(schemas::UserPath),

@@ -6,6 +6,7 @@ use crate::ledger::ledger::Ledger;
 use crate::ledger::model::{Effect, LedgerTime, Millis, Reply};
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::responses::deletion::{Deletion, DeletionReply, Expiry, ExpiryProgress, Part, RemovedCampaign};
+use crate::ledger::responses::revocation::RevocationKind;
 use crate::ledger::responses::{ResponseChange, ResponseKey};
 
 /// Maximum number of outcome segments that one `Advance` clears of a removed campaign's answers.
@@ -38,6 +39,11 @@ impl Ledger {
     fn delete_response(&mut self, deletion: Deletion, cutoff: Option<LedgerTime>, effects: &mut Vec<Effect>) {
         let Some(campaign) = self.campaigns.by_number(deletion.key.campaign).cloned() else { return };
         let answers = self.delete_user_answers(&campaign, &deletion, cutoff.is_some(), effects);
+        if cutoff.is_none() && answers != AnswerDeletion::Changed {
+            let ResponseKey { campaign, user, window } = &deletion.key;
+            let is_moved = deletion.part == Part::MovedByMerge;
+            self.record_revocation(user, RevocationKind::ResponseDeletion { campaign: *campaign, window: *window, is_moved });
+        }
         // Only an open delivery takes its response along in a merge.
         if deletion.part == Part::MovedByMerge && answers != AnswerDeletion::DeletedFromOpenDelivery {
             return;

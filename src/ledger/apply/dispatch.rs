@@ -11,6 +11,7 @@ use crate::ledger::model::{
 };
 use crate::ledger::outcomes::outcome::{NoticeOutcome, OutcomeKind};
 use crate::ledger::outcomes::readers::Reader;
+use crate::ledger::responses::revocation::RevocationKind;
 use crate::ledger::targeting::Identity;
 use crate::ledger::targeting::recorded::RecordedValues;
 use crate::ledger::targeting::trigger::Track;
@@ -38,10 +39,7 @@ impl Ledger {
             Command::Used { user, device, connection, visibility } => {
                 self.update_user(&user, effects, |user, context| user.report_use(context, &device, connection, visibility))
             }
-            Command::SignOut { user, before } => {
-                let result = self.with_admitted_user(&user, effects, |user, context| user.sign_out(context, before));
-                if result.is_some() { Reply::Done } else { Reply::Full }
-            }
+            Command::SignOut { user, before } => self.sign_out(&user, before, effects),
             Command::List { user, campaign } => {
                 let room = self.bulk_room_for(&user);
                 let reply = self.with_admitted_user(&user, effects, |user, context| deliveries::list(user, context, &campaign, room));
@@ -161,6 +159,14 @@ impl Ledger {
         }
         let reply = self.with_admitted_user(id, effects, |user, context| user.attach(context, attach, idle));
         Reply::Attach(reply.unwrap_or(AttachReply::Full))
+    }
+
+    fn sign_out(&mut self, id: &UserId, before: u64, effects: &mut Vec<Effect>) -> Reply {
+        if self.with_admitted_user(id, effects, |user, context| user.sign_out(context, before)).is_none() {
+            return Reply::Full;
+        }
+        self.record_revocation(id, RevocationKind::SignOut { before });
+        Reply::Done
     }
 
     fn ack(&mut self, id: &UserId, by: &By, ack: Ack, effects: &mut Vec<Effect>) -> Reply {

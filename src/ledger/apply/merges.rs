@@ -6,6 +6,7 @@ use crate::ledger::ledger::Ledger;
 use crate::ledger::merge::{self, MergeStep, Stage};
 use crate::ledger::model::reply::MergeReply;
 use crate::ledger::model::{Effect, UserId};
+use crate::ledger::responses::revocation::RevocationKind;
 use crate::ledger::responses::{PendingDuplicate, ResponseChange, ResponseKey};
 use crate::ledger::user::User;
 
@@ -22,7 +23,10 @@ impl Ledger {
                 self.campaigns.collection.pending_duplicates.remove(&marked);
                 return MergeReply::Done;
             }
-            MergeStep::Unlink => self.campaigns.collection.forget_user(other),
+            MergeStep::Unlink => {
+                self.campaigns.collection.forget_user(other);
+                self.record_revocation(other, RevocationKind::Erasure);
+            }
             _ => {}
         }
         if matches!(step, MergeStep::Begin | MergeStep::Give { .. }) {

@@ -64,6 +64,13 @@ pub(crate) fn hash_of_answers(user: &User, campaign: &Campaign, deletion: &Delet
     }
 }
 
+/// Like [`hash_of_answers`], but also finds the answers that only a remembered result still has.
+pub(crate) fn hash_of_any_answers(user: &User, campaign: &Campaign, deletion: &Deletion) -> Option<u32> {
+    let source = user.participations.get(campaign.number).result.and_then(|result| result.source);
+    let remembered = source.filter(|source| source.window == deletion.key.window).map(|source| source.hash);
+    hash_of_answers(user, campaign, deletion).or(remembered)
+}
+
 /// Removes the recorded stops of an open tour, which stays open. Returns whether the response was such a tour's.
 pub(crate) fn expire_recorded_stops(user: &mut User, context: &Context<'_>, campaign: &Campaign, deletion: &Deletion) -> bool {
     let open = user.buffer.position(|delivery| delivery.is_of(campaign.id()) && delivery.window == deletion.key.window);

@@ -58,6 +58,8 @@ pub enum Reply {
     Request(RequestReply),
     Deleted(DeletionReply),
     Import(ImportReply),
+    /// The message or event is from before the user's erasure, and was skipped.
+    Erased,
 }
 
 /// The result of changing an imported completion.

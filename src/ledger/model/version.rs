@@ -93,6 +93,16 @@ impl Version {
         self >= Version::FOURTEENTH
     }
 
+    /// A sign-out does not end after 90 days.
+    pub(crate) fn keeps_sign_outs(self) -> bool {
+        self >= Version::FOURTEENTH
+    }
+
+    /// Messages and events from before a user's erasure are skipped.
+    pub(crate) fn skips_erased_messages(self) -> bool {
+        self >= Version::FOURTEENTH
+    }
+
     /// A checklist is offered without the items whose campaigns have ended.
     pub(crate) fn omits_ended_items(self) -> bool {
         self >= Version::FOURTEENTH

@@ -92,6 +92,8 @@ pub enum TargetingQuery {
         id: EngagementId,
         fingerprint: u64,
     },
+    /// When each of these users was erased, if that was within the last 90 days. From rule version 14.
+    ErasedAt(Vec<UserId>),
 }
 
 /// The result of a [`TargetingQuery`].
@@ -147,6 +149,7 @@ pub enum TargetingReply {
     },
     /// `None` if there is no record, or if a delivery with revisions settled before rule version 13.
     HasSettledContent(Option<bool>),
+    ErasedAt(Vec<Option<LedgerTime>>),
 }
 
 impl TargetingQuery {
@@ -180,6 +183,7 @@ impl TargetingQuery {
             | TargetingQuery::TriggersWithProperties { .. }
             | TargetingQuery::Contacts(_)
             | TargetingQuery::HasSettledContent { .. }
+            | TargetingQuery::ErasedAt(_)
             | TargetingQuery::Sample(_) => None,
         }
     }
@@ -203,6 +207,7 @@ impl Ledger {
             TargetingQuery::Extras(user) => {
                 TargetingReply::Extras(self.known(user).map(|user| UserExtras::of(&user, &self.campaigns)).unwrap_or_default())
             }
+            TargetingQuery::ErasedAt(ids) => TargetingReply::ErasedAt(ids.iter().map(|id| self.erased_at(id, at)).collect()),
             TargetingQuery::Contacts(ids) => TargetingReply::Contacts(self.population(at).contacts(ids)),
             TargetingQuery::HasSettledContent { user, id, fingerprint } => {
                 TargetingReply::HasSettledContent(self.known(user).and_then(|user| user.has_settled_content(id, *fingerprint)))

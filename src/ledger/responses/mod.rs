@@ -5,6 +5,7 @@
 //! reads the store, so it stays pure.
 //!
 //! - `features::recording` decides when a delivery changes its response, and [`deletion`] describes one to remove.
+//! - [`revocation`] describes an erasure, a deletion or a sign-out, so that a restore can repeat it.
 //! - [`import`] derives responses from outcomes, for the upgrade to rule version 7.
 //! - [`query`] defines the reads of a shard's store.
 //! - [`questions`] reads a payload's questions, and [`layouts`] keeps them across edits.
@@ -14,6 +15,7 @@
 //!   `topics` sorts comments.
 
 pub mod deletion;
+pub mod revocation;
 pub(crate) mod import;
 pub(crate) mod query;
 pub mod questions;
@@ -34,6 +36,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use self::import::Import;
+use self::revocation::Revocation;
 use super::model::{LedgerTime, Payload, State, UserId, VariantId, WindowId, impl_extensible};
 
 /// Identifies a response within a shard. Keys sort by campaign, then by user, then by delivery.
@@ -224,6 +227,7 @@ pub struct StorageEffects {
     pub responses: Vec<ResponseChange>,
     /// Whether the log now contains data of an erased user, which must be removed from the files.
     pub has_erased: bool,
+    pub revocations: Vec<Revocation>,
     /// The number of outcomes that were evicted before their retention ended.
     pub evicted_outcomes: u64,
     /// The number of visitors' outcomes that were omitted or stored without data.

@@ -1,4 +1,7 @@
-//! The sign-outs and revoked links of erased users, stored under a keyed hash of the ID.
+//! Erasures and sign-outs, stored under a keyed hash of the user's ID.
+//!
+//! An erasure is remembered for 90 days, which is the longest lifetime of a link. A sign-out moves here when its user is
+//! erased, or after 90 days. It then stays, because the application's tokens can have any lifetime.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -7,6 +10,7 @@ use hmac::{Hmac, KeyInit as _, Mac};
 use sha2::Sha256;
 
 use crate::ledger::model::limits::HashKey;
+use crate::ledger::model::time::NEVER;
 use crate::ledger::model::{LedgerTime, UserId};
 use crate::ledger::user::state::profile::{SIGN_OUT_RETENTION, SignedOut};
 
@@ -33,10 +37,11 @@ struct Entries {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Revoked {
     AllTokens,
+    /// The entry of an erasure. Its `at` is the time of that erasure.
     Links,
 }
 
-fn hash(HashKey(key): HashKey, user: &UserId, revoked: Revoked) -> HashedId {
+pub(crate) fn hash(HashKey(key): HashKey, user: &UserId, revoked: Revoked) -> HashedId {
     let mut mac = Hmac::<Sha256>::new_from_slice(&key).expect("HMAC accepts keys of any length");
     mac.update(user.as_bytes());
     if revoked == Revoked::Links {
@@ -62,21 +67,31 @@ impl ErasedSignOuts {
         self.restore(hash(key, user, revoked), signed_out);
     }
 
-    /// Like [`ErasedSignOuts::insert`], for an ID that is already hashed.
+    /// Like [`ErasedSignOuts::insert`], for an ID that is already hashed. An entry whose `at` is [`NEVER`] stays.
     pub fn restore(&mut self, id: HashedId, mut signed_out: SignedOut) {
         let entries = Arc::make_mut(&mut self.0);
         if let Some(earlier) = entries.by_id.get(&id) {
             entries.by_time.remove(&(earlier.at, id));
-            signed_out.before = signed_out.before.max(earlier.before);
+            signed_out = SignedOut { before: signed_out.before.max(earlier.before), at: signed_out.at.max(earlier.at) };
         }
-        entries.by_time.insert((signed_out.at, id));
+        if signed_out.at != NEVER {
+            entries.by_time.insert((signed_out.at, id));
+        }
         entries.by_id.insert(id, signed_out);
     }
 
     /// Returns the issue time before which the user's tokens are rejected.
     pub fn before(&self, key: HashKey, user: &UserId, revoked: Revoked, at: LedgerTime) -> Option<u64> {
-        let signed_out = self.0.by_id.get(&hash(key, user, revoked))?;
-        (signed_out.at.plus(SIGN_OUT_RETENTION) > at).then_some(signed_out.before)
+        self.get(key, user, revoked, at).map(|signed_out| signed_out.before)
+    }
+
+    /// Returns when the user was last erased, if that was within the last 90 days.
+    pub fn erased_at(&self, key: HashKey, user: &UserId, at: LedgerTime) -> Option<LedgerTime> {
+        self.get(key, user, Revoked::Links, at).map(|erasure| erasure.at)
+    }
+
+    fn get(&self, key: HashKey, user: &UserId, revoked: Revoked, at: LedgerTime) -> Option<&SignedOut> {
+        self.0.by_id.get(&hash(key, user, revoked)).filter(|signed_out| signed_out.at.plus(SIGN_OUT_RETENTION) > at)
     }
 
     /// Returns when the oldest entry expires.

@@ -66,6 +66,8 @@ pub struct Item {
     pub is_anonymous: bool,
     /// The message's time by the cluster's clock, if it has one.
     pub occurred_at: Option<LedgerTime>,
+    /// The same time by the sender's clock.
+    pub timestamp: Option<LedgerTime>,
     pub operation: Operation,
 }
 
@@ -295,8 +297,9 @@ impl<'a> MessageReader<'a> {
         self.batch.total += 1;
         match read_object::<Message<'_>>("batch", raw).and_then(|message| Ok((self.effect(&message, kind)?, message))) {
             Ok((Effect::Commit { user, is_anonymous, operation }, message)) => {
-                let occurred_at = self.clock.time_of(message.timestamp.or(message.original_timestamp), message.sent_at);
-                self.items.push(Item { index, user, is_anonymous, occurred_at, operation });
+                let time = self.clock.time_of(message.timestamp.or(message.original_timestamp), message.sent_at);
+                let occurred_at = time.map(|time| time.corrected);
+                self.items.push(Item { index, user, is_anonymous, occurred_at, timestamp: time.map(|time| time.written), operation });
             }
             Ok((Effect::Unnamed, _)) => self.batch.unnamed += 1,
             Ok((Effect::Ignored, _)) => self.batch.ignored += 1,

@@ -16,6 +16,15 @@ const MILLISECONDS_MIN: i64 = 100_000_000_000;
 /// Longer JSON is not a time, and is not parsed.
 const TIME_MAX_BYTES: usize = 64;
 
+/// The time of a message.
+#[derive(Clone, Copy)]
+pub(super) struct MessageTime {
+    /// By the sender's clock.
+    pub written: LedgerTime,
+    /// By the cluster's clock, and at most the message's arrival.
+    pub corrected: LedgerTime,
+}
+
 /// Relates the clock of a batch's sender to the cluster's clock.
 #[derive(Clone, Copy)]
 pub(super) struct SenderClock {
@@ -28,13 +37,14 @@ impl SenderClock {
         SenderClock { sent_ms: sent_at.and_then(unix_ms), received_ms: i64::try_from(received_at.0).unwrap_or(i64::MAX) }
     }
 
-    /// Returns a message's time, at most its arrival, or `None` without a readable `timestamp`. The message's own
+    /// Returns a message's time, or `None` without a readable `timestamp`. The message's own
     /// `sent_at` applies only if the batch has none, because a retry renews only the batch's.
-    pub(crate) fn time_of(self, timestamp: Option<&RawValue>, sent_at: Option<&RawValue>) -> Option<LedgerTime> {
+    pub fn time_of(self, timestamp: Option<&RawValue>, sent_at: Option<&RawValue>) -> Option<MessageTime> {
         let timestamp_ms = unix_ms(timestamp?)?;
         let skew_ms = self.sent_ms.or_else(|| unix_ms(sent_at?)).map(|sent_ms| self.received_ms.saturating_sub(sent_ms));
         let skew_ms = skew_ms.filter(|skew_ms| skew_ms.saturating_abs() >= SKEW_MIN_MS).unwrap_or(0);
-        Some(LedgerTime(u64::try_from(timestamp_ms.saturating_add(skew_ms).min(self.received_ms)).unwrap_or(0)))
+        let time = |ms: i64| LedgerTime(u64::try_from(ms).unwrap_or(0));
+        Some(MessageTime { written: time(timestamp_ms), corrected: time(timestamp_ms.saturating_add(skew_ms).min(self.received_ms)) })
     }
 }
 

@@ -39,7 +39,9 @@ pub(super) fn read(claims: &Value, rules: &Rules, now_wall_ms: u64) -> Result<Cl
     }
     // `iat` does not affect validity, so a malformed value counts as absent. The cast saturates and truncates. A future
     // `iat` also counts as absent, because it would outlive every sign-out.
-    let issued_at = claims["iat"].as_f64().map(|seconds| seconds as u64).filter(|seconds| *seconds <= latest_ms / 1_000).unwrap_or(0);
+    let seconds_of = |claim: &str| claims[claim].as_f64().map(|seconds| seconds as u64).filter(|seconds| *seconds <= latest_ms / 1_000);
+    // Some providers set only `nbf`. The token did not work before that time.
+    let issued_at = seconds_of("iat").or_else(|| seconds_of("nbf")).unwrap_or(0);
     let tags = tags::read(claims, rules.tags_claim.as_deref().unwrap_or(TAGS_CLAIM))?;
     Ok(Claims { user, device, expires_at_ms, issued_at, tags, access: Access::User })
 }

@@ -9,7 +9,6 @@ use super::Campaigns;
 use crate::interfaces::ReadError;
 use crate::interfaces::calls::CallError;
 use crate::ledger::Command;
-use crate::ledger::campaign::Campaign;
 use crate::ledger::merge::REDIRECT_RETENTION;
 use crate::ledger::model::ids::{ShardId, UserId, WindowId};
 use crate::ledger::model::reply::Reply;
@@ -27,23 +26,19 @@ const MERGE_WAIT: Duration = Duration::from_millis(100);
 const CLOCK_MARGIN: Millis = Millis(24 * 3_600_000);
 
 impl Campaigns {
-    /// Returns a user's responses to a campaign, or only that of one window. Stops after the page that has a second one.
-    pub(crate) async fn responses_of(
-        &self,
-        campaign: &Campaign,
-        user: &UserId,
-        window: Option<WindowId>,
-    ) -> Result<Vec<Response>, ReadError> {
+    /// Returns a user's responses to the campaign with this number, or only that of one window.
+    /// Stops after the page that has a second one.
+    pub(crate) async fn responses_of(&self, campaign: u64, user: &UserId, window: Option<WindowId>) -> Result<Vec<Response>, ReadError> {
         let before = WindowId(window.map_or(0, |window| window.0.saturating_sub(1)));
-        let mut after = Some(ResponseKey { campaign: campaign.number, user: user.clone(), window: before });
+        let mut after = Some(ResponseKey { campaign, user: user.clone(), window: before });
         let mut found = Vec::new();
-        while after.as_ref().is_some_and(|after| after.campaign == campaign.number) && found.len() < 2 {
+        while after.as_ref().is_some_and(|after| after.campaign == campaign) && found.len() < 2 {
             let query = ResponseQuery::User { user: user.clone(), after };
             let ResponseReply::Page { responses, next } = self.parts.read.responses(self.parts.read.shard_of(user), &query).await? else {
                 return Err(ReadError);
             };
             let is_selected = |Response { key, record }: &Response| {
-                key.campaign == campaign.number && window.is_none_or(|window| key.window == window) && record.data.is_some()
+                key.campaign == campaign && window.is_none_or(|window| key.window == window) && record.data.is_some()
             };
             found.extend(responses.into_iter().filter(is_selected));
             after = next;
@@ -51,11 +46,38 @@ impl Campaigns {
         Ok(found)
     }
 
-    pub(crate) async fn delete_response(&self, campaign: &Campaign, response: &Response) -> Result<(), CallError> {
+    /// Deletes the responses of an ID that was merged into another user, who remembers their answers.
+    pub(crate) async fn delete_merged_answers(&self, user: &UserId) -> Result<(), CallError> {
+        for response in self.merged_responses(user).await.map_err(|ReadError| CallError::Unavailable)? {
+            self.delete_response(&response).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the responses that are stored under an ID, or none if it was not merged.
+    async fn merged_responses(&self, user: &UserId) -> Result<Vec<Response>, ReadError> {
+        let read = &self.parts.read;
+        let mut found = Vec::new();
+        let mut after = None;
+        loop {
+            let query = ResponseQuery::User { user: user.clone(), after };
+            let ResponseReply::Page { responses, next } = read.responses(read.shard_of(user), &query).await? else { return Err(ReadError) };
+            found.extend(responses.into_iter().filter(|response| response.record.data.is_some()));
+            after = next;
+            if after.is_none() {
+                break;
+            }
+        }
+        let Some(oldest) = found.iter().min_by_key(|response| response.key.window) else { return Ok(found) };
+        let is_merged = read.merged_into(user).await?.is_some() || !self.merge_targets(&[Deletion::from(oldest)]).await?.is_empty();
+        Ok(if is_merged { found } else { Vec::new() })
+    }
+
+    pub(crate) async fn delete_response(&self, response: &Response) -> Result<(), CallError> {
         let deletion = Deletion::from(response);
         // A delivery that was open in a merge has left its first outcomes under the old ID.
         for key in self.former_keys(&deletion).await.map_err(|ReadError| CallError::Unavailable)? {
-            let stored = self.responses_of(campaign, &key.user, Some(key.window)).await.map_err(|ReadError| CallError::Unavailable)?;
+            let stored = self.responses_of(key.campaign, &key.user, Some(key.window)).await.map_err(|ReadError| CallError::Unavailable)?;
             if stored.is_empty() {
                 let mut former = deletion.left_with(key.user.clone());
                 former.key.window = key.window;

@@ -13,7 +13,7 @@ impl Campaigns {
     /// Marks the sample user's responses as duplicates if the campaign has another response.
     pub(crate) async fn exclude_sample_responses(&self, campaign: &Campaign) -> Result<(), CampaignError> {
         let user = UserId::parse(SAMPLE_USER).expect("the sample user's ID is valid");
-        let own = self.responses_of(campaign, &user, None).await?;
+        let own = self.responses_of(campaign.number, &user, None).await?;
         let counted: Vec<_> = own.iter().filter(|response| !response.record.is_superseded).collect();
         if counted.is_empty() || self.storage().await?.responses_of(campaign) <= own.len() as u64 {
             return Ok(());

@@ -183,7 +183,7 @@ impl DataDir {
         if let Some(purged) = replica.purged.filter(|purged| Some(*purged) > meta.last_log_id) {
             return Err(ShardError::SnapshotMissing { path: folder.join("snapshot"), shard, purged: purged.index });
         }
-        let snapshots = snapshots.with_responses(Arc::clone(&ledger), Arc::new(Erasures::open(None)))?;
+        let snapshots = snapshots.with_responses(Arc::clone(&ledger), Arc::new(Erasures::none()))?;
         // A snapshot from a leader replaces a log that is behind it.
         while meta.last_log_id < Some(replica.last) {
             let next = meta.last_log_id.map_or(0, |last| last.index + 1);

@@ -19,6 +19,10 @@ pub struct BackupHeader {
     pub shards: u16,
     /// Creation time in ms since the Unix epoch, by the clock of the machine that wrote the file.
     pub made_at_ms: u64,
+    /// The fingerprint of the cluster's secrets, if it generated them. It follows the other fields, where releases
+    /// before 0.9.0 ignore it.
+    #[serde(skip)]
+    pub generated_secrets: Option<String>,
 }
 
 /// An error reading a backup file.
@@ -59,7 +63,7 @@ impl<W: Write> Writer<W> {
         out.write_all(&MAGIC)?;
         out.write_all(&VERSION.to_le_bytes())?;
         let mut writer = Writer { out, all: Xxh3::new() };
-        writer.piece(&postcard::to_vec(header).map_err(io::Error::other)?)?;
+        writer.piece(&postcard::to_vec(&(header, &header.generated_secrets)).map_err(io::Error::other)?)?;
         Ok(writer)
     }
 
@@ -134,7 +138,10 @@ impl<R: Read> BackupReader<R> {
             return Err(FileError::Version { found });
         }
         let header = reader.chunk()?.ok_or(FileError::Damaged("header"))?;
-        let header = postcard::from_bytes(&header).map_err(|_| FileError::Damaged("header"))?;
+        let (mut header, rest): (BackupHeader, _) = postcard::take_from_bytes(&header).map_err(|_| FileError::Damaged("header"))?;
+        if !rest.is_empty() {
+            header.generated_secrets = postcard::from_bytes(rest).map_err(|_| FileError::Damaged("header"))?;
+        }
         Ok((reader, header))
     }
 
@@ -210,7 +217,7 @@ mod tests {
     use super::*;
 
     fn header() -> BackupHeader {
-        BackupHeader { cluster_id: "c1".to_owned(), shards: 2, made_at_ms: 7 }
+        BackupHeader { cluster_id: "c1".to_owned(), shards: 2, made_at_ms: 7, generated_secrets: None }
     }
 
     fn file() -> Vec<u8> {

@@ -1,5 +1,6 @@
 //! Creates the data directory of a new single-node cluster from a backup. The cluster gets a new identity, so it never
-//! connects to surviving nodes of the old one.
+//! connects to surviving nodes of the old one. The revocations that are newer than the backup are repeated before the
+//! data is published, so the restored node never serves what they removed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -12,9 +13,9 @@ use tokio::sync::watch;
 
 use super::campaigns::NewestCampaigns;
 use super::file::{BackupHeader, BackupReader, FileError};
-use crate::ledger::campaign::Campaign;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{NoteName, ShardId};
+use crate::ledger::responses::revocation::Revocation;
 use crate::ledger::storage::snapshot::View;
 use crate::ledger::{Command, Ledger};
 use crate::shard::data_dir::identity::{FIRST_NODE, FolderLock, IdentityFile};
@@ -94,6 +95,8 @@ pub struct NewNode<'a> {
     /// Rewrites a note that contains outcome positions, given each shard's offset. Returns `None` to keep the note
     /// unchanged.
     pub new_note: fn(&NoteName, &Payload, &[u64]) -> Option<Payload>,
+    /// The known revocations of any time and cluster.
+    pub revocations: &'a BTreeSet<Revocation>,
 }
 
 /// The contents of a valid backup.
@@ -123,6 +126,15 @@ impl Input {
     }
 }
 
+/// Reads only the header of a backup. Blocks.
+///
+/// # Errors
+/// [`RestoreError::File`].
+pub(crate) fn read_header(input: Input) -> Result<BackupHeader, RestoreError> {
+    let (_, header) = BackupReader::begin(input.bytes).map_err(|error| RestoreError::File { path: input.name, error })?;
+    Ok(header)
+}
+
 /// Reads a whole backup and verifies that it can be restored, and that it has `shard_count` shards if that is given.
 /// Calls `done` with the number of shards read so far. Blocks.
 ///
@@ -132,15 +144,15 @@ pub(crate) fn check(input: Input, shard_count: Option<u16>, done: impl FnMut(u16
     read_shards(input, shard_count, rebuild_for_verification, verify_responses, done)
 }
 
-/// Restores a backup into a directory that contains no node data. Passes each shard's ledger to `inspect`, and calls
-/// `done` with the number of shards restored so far. Blocks.
+/// Restores a backup into a directory that contains no node data. Passes each shard's ledger and the
+/// revocations that it has missed to `inspect`, and calls `done` with the number of shards restored so far. Blocks.
 ///
 /// # Errors
 /// [`RestoreError`].
 pub(crate) fn restore(
     input: Input,
     node: &NewNode<'_>,
-    mut inspect: impl FnMut(&Ledger),
+    mut inspect: impl FnMut(&Ledger, &[Revocation]),
     done: impl FnMut(u16),
 ) -> Result<Summary, RestoreError> {
     // Finish an interrupted set-aside first. Otherwise the next start would finish it and move the restored data too.
@@ -160,21 +172,30 @@ pub(crate) fn restore(
     files::remove_folder(&unfinished).map_err(failed("removing", &unfinished))?;
     let moved_by: Vec<u64> = (0..node.shard_count).map(|_| rng().random_range(OUTCOMES_MOVED_BY)).collect();
     let mut campaigns = NewestCampaigns::default();
-    let take = |shard: ShardId, ledger: Ledger, mut section: &mut dyn Read| {
-        inspect(&ledger);
+    let mut repeats: Vec<Vec<Command>> = Vec::new();
+    let take = |shard: ShardId, mut ledger: Ledger, mut section: &mut dyn Read| {
+        let missed = ledger.missed_revocations(node.revocations);
+        inspect(&ledger, &missed);
+        ledger.restore_rejections(&missed);
         campaigns.add(&ledger);
         let view = ledger.view().with_outcomes_moved(moved_by[usize::from(shard.0)]);
         let view = view.with_notes(|name, text| (node.new_note)(name, text, &moved_by));
         save(&unfinished, shard, &view, node)?;
         let folder = unfinished.join(shard.0.to_string()).join(RESPONSES_FOLDER);
-        match ResponseStore::empty(Arc::new(empty_ledger()), Some(folder.clone())).install(&ledger, &mut section) {
-            Err(ReadError::Io(source)) if source.raw_os_error().is_some() => Err(failed("writing", &folder)(source).into()),
-            installed => Ok(installed),
+        let responses = ResponseStore::empty(Arc::new(empty_ledger()), Some(folder.clone()));
+        match responses.install(&ledger, &mut section) {
+            Ok(()) => repeats.push(commands_to_repeat(&ledger, &responses, &missed).map_err(failed("reading", &folder))?),
+            Err(ReadError::Io(source)) if source.raw_os_error().is_some() => return Err(failed("writing", &folder)(source).into()),
+            Err(damage) => return Ok(Err(damage)),
         }
+        Ok(Ok(()))
     };
     let summary = read_shards(input, Some(node.shard_count), || spilling_ledger(node.data_dir).rebuild(), take, done)?;
-    for (missing, shard) in campaigns.missing().zip(0..).filter(|(missing, _)| !missing.is_empty()) {
-        copy_campaigns(&unfinished, ShardId(shard), missing)?;
+    for ((missing, repeats), shard) in campaigns.missing().zip(repeats).zip(0..) {
+        let commands: Vec<Command> = missing.into_iter().map(Command::CopyCampaign).chain(repeats).collect();
+        if !commands.is_empty() {
+            apply(&unfinished, ShardId(shard), commands)?;
+        }
     }
     // Publish all snapshots atomically. A node that found only some would treat the other shards as empty.
     let moved = std::fs::rename(&unfinished, &snapshots).and_then(|()| files::sync_folder(&snapshots.join("0")));
@@ -255,20 +276,29 @@ fn save(folder: &Path, shard: ShardId, view: &View, node: &NewNode<'_>) -> Resul
     store.save(&meta, view.chunks()).map(drop).map_err(failed("writing", &store.path()))
 }
 
-/// Copies campaigns to a shard that [`save`] has stored.
-fn copy_campaigns(folder: &Path, shard: ShardId, campaigns: Vec<Arc<Campaign>>) -> Result<(), ShardError> {
+fn commands_to_repeat(ledger: &Ledger, responses: &ResponseStore, missed: &[Revocation]) -> io::Result<Vec<Command>> {
+    let mut read = Ok(());
+    let respondents = responses.respondents().map_while(|user| user.map_err(|error| read = Err(error)).ok());
+    let commands = ledger.commands_to_repeat(missed, respondents);
+    read.map(|()| commands)
+}
+
+/// Applies commands to a shard that [`save`] has stored.
+fn apply(folder: &Path, shard: ShardId, mut commands: Vec<Command>) -> Result<(), ShardError> {
     let (folder, ledger) = (folder.join(shard.0.to_string()), Arc::new(spilling_ledger(folder)));
     let (store, meta) = SnapshotStore::open(shard, &folder, ledger.as_ref())?;
-    let store = store.with_responses(Arc::clone(&ledger), Arc::new(Erasures::open(None)))?;
+    let store = store.with_responses(Arc::clone(&ledger), Arc::new(Erasures::none()))?;
     let (at, version) = ledger.read(|ledger| (ledger.now(), ledger.settings().version));
     // A shard with older rules cannot store a campaign that needs newer ones.
-    let commands = campaigns.into_iter().filter(|campaign| campaign.version() <= version).map(Command::CopyCampaign).collect();
-    let applied = ledger.apply(Data::Commands(Batch { at, commands: Arc::new(commands) }), Proposed::Elsewhere);
-    let saved = applied.and_then(|_| store.persist_storage_effects()).and_then(|()| {
-        let meta = meta.ok_or(io::ErrorKind::NotFound)?;
-        store.save(&meta, ledger.freeze().chunks())
-    });
-    saved.map(drop).map_err(failed("writing", &store.path()))
+    commands.retain(|command| !matches!(command, Command::CopyCampaign(campaign) if campaign.version() > version));
+    let removes_data = commands.iter().any(|command| !matches!(command, Command::CopyCampaign(_)));
+    let apply_and_save = || {
+        ledger.apply(Data::Commands(Batch { at, commands: Arc::new(commands) }), Proposed::Elsewhere)?;
+        store.persist_storage_effects()?;
+        store.save(&meta.ok_or(io::ErrorKind::NotFound)?, ledger.freeze().chunks())?;
+        store.responses().filter(|_| removes_data).map_or(Ok(()), |responses| responses.rewrite())
+    };
+    apply_and_save().map_err(failed("writing", &store.path()))
 }
 
 fn sole_membership(node: &NewNode<'_>) -> openraft::Membership<u64, Node> {

@@ -128,6 +128,14 @@ fn move_all(data_dir: &Path, names: &[&str]) -> io::Result<PathBuf> {
     Ok(destination)
 }
 
+/// Returns the folders of the data that was set aside in a data directory, oldest first.
+pub(crate) fn folders(data_dir: &Path) -> io::Result<Vec<PathBuf>> {
+    let folder = data_dir.join(FOLDER);
+    let mut numbers = if folder.exists() { numbers(&folder)? } else { Vec::new() };
+    numbers.sort_unstable();
+    Ok(numbers.iter().map(|number| folder.join(number.to_string())).collect())
+}
+
 /// Returns the numbers of the existing subfolders.
 fn numbers(folder: &Path) -> io::Result<Vec<u64>> {
     let mut numbers = Vec::new();

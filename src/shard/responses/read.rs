@@ -58,6 +58,11 @@ impl ResponseStore {
         ))
     }
 
+    /// Returns the user of each record. Blocks.
+    pub(crate) fn respondents(&self) -> impl Iterator<Item = io::Result<UserId>> {
+        self.responses(&[], None).map(|response| Ok(response?.key.user))
+    }
+
     /// Returns the number of responses.
     pub fn count(&self) -> u64 {
         self.totals().campaigns.values().map(|campaign| campaign.responses).sum()

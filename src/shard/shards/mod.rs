@@ -21,6 +21,7 @@ mod rewrite;
 mod healing;
 
 use std::iter::once;
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -46,6 +47,7 @@ use super::group::queue::Queue;
 use super::group::raft_group::{Common, raft_config};
 use super::group::shard_group::{Group, StartState};
 use super::hash;
+use super::revocations::Journal;
 use super::state::replicated::Replicated;
 use super::state::spill::OutcomeFiles;
 use super::types::group_name;
@@ -208,6 +210,16 @@ impl Shards {
         cores.filter_map(|core| Some(format!("shard {}: {}", group_name(core.id), core.snapshots.damage()?))).collect()
     }
 
+    /// Returns the folders of data that was set aside and may hold erased users. Does not block.
+    pub(crate) fn folders_blocking_erasure(&self) -> Vec<PathBuf> {
+        self.common.erasures.blocked().into_iter().map(|(folder, _)| folder).collect()
+    }
+
+    /// Returns the revocations that this node has stored. `None` with in-memory storage.
+    pub(crate) fn revocations(&self) -> Option<Arc<Journal>> {
+        self.common.erasures.journal.clone()
+    }
+
     /// Rejects new commands, completes those in flight, stops all groups, syncs the log and unlocks the data directory.
     /// Each step has a timeout.
     pub async fn stop(self: Arc<Self>) {
@@ -350,7 +362,7 @@ async fn open(
         load_turns: Semaphore::new(LOADS_MAX),
         snapshot_turns: Arc::new(Semaphore::new(1)),
         version_mismatch_log: Arc::default(),
-        erasures: Arc::new(Erasures::open(config.data_dir.as_deref())),
+        erasures: Arc::new(Erasures::open(config.data_dir.as_deref())?),
         config,
     });
     let groups = start_groups(meta, &common).await?;

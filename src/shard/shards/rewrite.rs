@@ -1,6 +1,7 @@
 //! Removes the data of erased users from this node's files.
 
 use std::io;
+use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -32,9 +33,23 @@ const FOLLOWER_GRACE: Duration = Duration::from_millis(500);
 /// that the age keeps growing while a rewrite is stuck.
 pub(super) async fn report_age(erasures: Weak<Erasures>, erase_within: Duration) {
     gauge!(names::ERASE_WITHIN_SECONDS).set(erase_within.as_secs_f64());
-    while let Some(pending) = erasures.upgrade().map(|erasures| *erasures.pending()) {
-        let age = pending.map_or(Duration::ZERO, |pending| clock::monotonic().saturating_duration_since(pending.since));
+    let mut reported: Vec<PathBuf> = Vec::new();
+    while let Some(erasures) = erasures.upgrade() {
+        let blocked = erasures.blocked();
+        let pending_since = erasures.pending().map(|pending| pending.since);
+        let oldest = blocked.iter().map(|(_, since)| *since).chain(pending_since).min();
+        let age = oldest.map_or(Duration::ZERO, |since| clock::monotonic().saturating_duration_since(since));
         gauge!(names::ERASURE_PENDING_SECONDS).set(age.as_secs_f64());
+
+        let folders: Vec<PathBuf> = blocked.into_iter().map(|(folder, _)| folder).collect();
+        for folder in reported.iter().chain(&folders) {
+            gauge!(names::ERASURE_BLOCKED, "folder" => folder.display().to_string()).set(u8::from(folders.contains(folder)));
+        }
+        reported = folders;
+        // The check fails only if the node is stopping.
+        if !reported.is_empty() && crate::util::blocking::run(move || erasures.check_set_aside()).await.is_err() {
+            return;
+        }
         tokio::time::sleep(REPORT_EVERY).await;
     }
 }

@@ -119,15 +119,16 @@ impl SnapshotStore {
         self.responses().is_some_and(|responses| responses.ledger.has_storage_effects())
     }
 
-    /// Applies the ledger's response changes, spills its overdue outcomes, and schedules a rewrite of the files if it
-    /// has erased a user.
+    /// Applies the ledger's response changes, spills its overdue outcomes, stores its revocations, and schedules a
+    /// rewrite of the files if it has erased a user.
     pub(crate) fn persist_storage_effects(&self) -> io::Result<()> {
-        let Some(responses) = self.responses() else { return Ok(()) };
+        let Some(UserData { responses, erasures }) = &self.user_data else { return Ok(()) };
         responses.catch_up().map_err(|source| self.write_failed(source))?;
         while responses.ledger.is_spill_overdue() {
             responses.ledger.spill();
         }
-        if responses.ledger.take_erasure() { self.record_erasure() } else { Ok(()) }
+        erasures.record_revocations(&responses.ledger.take_revocations())?;
+        if responses.ledger.take_erasure() { erasures.record() } else { Ok(()) }
     }
 
     /// Schedules a rewrite of the node's files.

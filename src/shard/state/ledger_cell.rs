@@ -15,6 +15,7 @@ use super::spill::{self, OutcomeFiles};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::OutcomeKind;
+use crate::ledger::responses::revocation::Revocation;
 use crate::ledger::responses::{ResponseChange, StorageEffects};
 use crate::ledger::storage::snapshot::{Restore, View};
 use crate::ledger::{Applied, Command, Ledger};
@@ -47,6 +48,8 @@ pub struct LedgerCell {
     response_changes: Mutex<Vec<(u64, ResponseChange)>>,
     /// Whether a user was erased since the last call to [`LedgerCell::take_erasure`].
     has_erased: AtomicBool,
+    /// The revocations that the node has not stored yet.
+    revocations: Mutex<Vec<Revocation>>,
     /// `None` keeps all outcomes on the heap.
     outcome_files: Option<Arc<OutcomeFiles>>,
 }
@@ -68,6 +71,7 @@ impl LedgerCell {
             outcome_counters: OutcomeKind::ALL.map(|what| counter!(names::OUTCOMES_TOTAL, "outcome" => what.as_str())),
             response_changes: Mutex::default(),
             has_erased: AtomicBool::new(false),
+            revocations: Mutex::default(),
             outcome_files: None,
         }
     }
@@ -114,9 +118,10 @@ impl LedgerCell {
         Ok(())
     }
 
-    /// Whether there are response changes, an erasure or overdue outcomes to write.
+    /// Whether there are response changes, an erasure, revocations or overdue outcomes to write.
     pub(crate) fn has_storage_effects(&self) -> bool {
-        self.has_erased.load(Ordering::Acquire) || !self.response_changes().is_empty() || self.is_spill_overdue()
+        let has_erased = self.has_erased.load(Ordering::Acquire);
+        has_erased || !self.response_changes().is_empty() || !self.revocations().is_empty() || self.is_spill_overdue()
     }
 
     /// Returns the response changes since the last call, each with its number.
@@ -129,6 +134,15 @@ impl LedgerCell {
         self.has_erased.swap(false, Ordering::AcqRel)
     }
 
+    /// Returns the revocations since the last call.
+    pub(crate) fn take_revocations(&self) -> Vec<Revocation> {
+        mem::take(&mut self.revocations())
+    }
+
+    fn revocations(&self) -> MutexGuard<'_, Vec<Revocation>> {
+        self.revocations.lock().expect("lock poisoned")
+    }
+
     fn response_changes(&self) -> MutexGuard<'_, Vec<(u64, ResponseChange)>> {
         self.response_changes.lock().expect("lock poisoned")
     }
@@ -137,10 +151,13 @@ impl LedgerCell {
     fn apply_command(&self, ledger: &mut Ledger, command: Command, at: LedgerTime, losses: &mut Losses) -> Applied {
         let first_sequence = ledger.response_sequence() + 1;
         let applied = ledger.apply(command, at);
-        let StorageEffects { responses, has_erased, evicted_outcomes, reduced_outcomes, evicted_late_records } =
+        let StorageEffects { responses, has_erased, revocations, evicted_outcomes, reduced_outcomes, evicted_late_records } =
             ledger.take_storage_effects();
         if !responses.is_empty() {
             self.response_changes().extend((first_sequence..).zip(responses));
+        }
+        if !revocations.is_empty() {
+            self.revocations().extend(revocations);
         }
         if has_erased {
             self.has_erased.store(true, Ordering::Release);

@@ -42,7 +42,8 @@ async fn fill(shards: &Shards) -> Vec<String> {
 /// Writes a backup file the way the CLI does.
 pub(crate) async fn back_up(shards: &Shards, folder: &Path) -> PathBuf {
     let path = folder.join("backup");
-    let header = BackupHeader { cluster_id: shards.cluster_id().to_owned(), shards: shards.shard_count(), made_at_ms: 7 };
+    let header =
+        BackupHeader { cluster_id: shards.cluster_id().to_owned(), shards: shards.shard_count(), made_at_ms: 7, generated_secrets: None };
     let mut writer = Writer::begin(std::fs::File::create(&path).unwrap(), &header).unwrap();
     for shard in 0..shards.shard_count() {
         let mut chunks = shards.shard(ShardId(shard)).await.unwrap();
@@ -56,7 +57,7 @@ pub(crate) async fn back_up(shards: &Shards, folder: &Path) -> PathBuf {
 }
 
 pub(crate) fn new_node(data_dir: &Path) -> NewNode<'_> {
-    NewNode { data_dir, shard_count: 2, name: "n1", new_note: |_, _, _| None }
+    NewNode { data_dir, shard_count: 2, name: "n1", new_note: |_, _, _| None, revocations: const { &std::collections::BTreeSet::new() } }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -71,7 +72,7 @@ async fn restore_reproduces_the_backed_up_state() {
     shards.stop().await;
 
     let mut progress = Vec::new();
-    let summary = restore::restore(Input::open(&path).unwrap(), &new_node(new.path()), |_| {}, |done| progress.push(done)).unwrap();
+    let summary = restore::restore(Input::open(&path).unwrap(), &new_node(new.path()), |_, _| {}, |done| progress.push(done)).unwrap();
     assert_eq!((summary.users, progress), (50, vec![1, 2]));
     assert_eq!(summary, restore::check(Input::open(&path).unwrap(), None, |_| {}).unwrap());
     // Start twice: from the restored data, then from the data that the restored node wrote.
@@ -106,20 +107,20 @@ async fn restore_is_atomic_and_needs_an_empty_directory() {
 
     let bytes = std::fs::read(&path).unwrap();
     std::fs::write(&path, &bytes[..bytes.len() - 20]).unwrap();
-    let error = restore::restore(Input::open(&path).unwrap(), &new_node(new.path()), |_| {}, |_| {}).unwrap_err().to_string();
+    let error = restore::restore(Input::open(&path).unwrap(), &new_node(new.path()), |_, _| {}, |_| {}).unwrap_err().to_string();
     assert!(error.contains("cannot read"), "{error}");
     assert!(!new.path().join("snapshots").exists() && !new.path().join("node.json").exists());
 
     std::fs::write(&path, &bytes).unwrap();
     let other_count = NewNode { shard_count: 3, ..new_node(new.path()) };
     assert!(matches!(
-        restore::restore(Input::open(&path).unwrap(), &other_count, |_| {}, |_| {}),
+        restore::restore(Input::open(&path).unwrap(), &other_count, |_, _| {}, |_| {}),
         Err(RestoreError::ShardCount { stored: 2, configured: 3 })
     ));
     std::fs::write(new.path().join("secrets.toml"), "").unwrap();
-    restore::restore(Input::open(&path).unwrap(), &new_node(new.path()), |_| {}, |_| {}).unwrap();
+    restore::restore(Input::open(&path).unwrap(), &new_node(new.path()), |_, _| {}, |_| {}).unwrap();
     assert!(matches!(
-        restore::restore(Input::open(&path).unwrap(), &new_node(new.path()), |_| {}, |_| {}),
+        restore::restore(Input::open(&path).unwrap(), &new_node(new.path()), |_, _| {}, |_| {}),
         Err(RestoreError::NotEmpty { .. })
     ));
 }
@@ -144,17 +145,17 @@ async fn interrupted_restore_blocks_startup() {
     assert!(kept.join("node.json").exists() && is_rejected(), "nothing is restored yet");
     std::fs::rename(&kept, data.path().join("set-aside/unfinished")).unwrap();
     assert!(is_rejected() && kept.join("node.json").exists(), "interrupted while moving the old data");
-    let killed = || restore::restore(Input::open(&path).unwrap(), &new_node(data.path()), |_| {}, |_| panic!("simulated crash"));
+    let killed = || restore::restore(Input::open(&path).unwrap(), &new_node(data.path()), |_, _| {}, |_| panic!("simulated crash"));
     std::panic::catch_unwind(killed).unwrap_err();
     assert!(is_rejected(), "one of two shards is restored");
 
     // Make only the last file unwritable.
     std::fs::create_dir(data.path().join("node.json.unfinished")).unwrap();
-    restore::restore(Input::open(&path).unwrap(), &new_node(data.path()), |_| {}, |_| {}).unwrap_err();
+    restore::restore(Input::open(&path).unwrap(), &new_node(data.path()), |_, _| {}, |_| {}).unwrap_err();
     assert!(is_rejected() && data.path().join("snapshots").exists());
     std::fs::remove_dir(data.path().join("node.json.unfinished")).unwrap();
 
-    restore::restore(Input::open(&path).unwrap(), &new_node(data.path()), |_| {}, |_| {}).unwrap();
+    restore::restore(Input::open(&path).unwrap(), &new_node(data.path()), |_, _| {}, |_| {}).unwrap();
     let shards = start(config(Some(data.path()))).await.unwrap();
     assert_eq!(all_of(&shards, &names).await, before);
     shards.stop().await;
@@ -170,7 +171,7 @@ async fn restore_finishes_an_interrupted_set_aside_first() {
     let unfinished = new.path().join("set-aside/unfinished");
     std::fs::create_dir_all(&unfinished).unwrap();
     std::fs::write(unfinished.join("node.json"), "old").unwrap();
-    restore::restore(Input::open(&path).unwrap(), &new_node(new.path()), |_| {}, |_| {}).unwrap();
+    restore::restore(Input::open(&path).unwrap(), &new_node(new.path()), |_, _| {}, |_| {}).unwrap();
     // Same step as node startup.
     set_aside::finish(new.path()).unwrap();
     assert_eq!(std::fs::read_to_string(new.path().join("set-aside/1/node.json")).unwrap(), "old");
@@ -199,7 +200,7 @@ async fn restore_brings_every_shard_to_the_newest_edit() {
     let path = back_up(&shards, folder.path()).await;
     shards.stop().await;
 
-    restore::restore(Input::open(&path).unwrap(), &new_node(new.path()), |_| {}, |_| {}).unwrap();
+    restore::restore(Input::open(&path).unwrap(), &new_node(new.path()), |_, _| {}, |_| {}).unwrap();
     let shards = start(config(Some(new.path()))).await.unwrap();
     assert_eq!([campaign(&shards, 0).await, campaign(&shards, 1).await], [newest.clone(), newest]);
     shards.stop().await;

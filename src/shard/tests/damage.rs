@@ -165,7 +165,7 @@ async fn disk_failure_stops_the_group_without_committing() {
         peers: Arc::new(NoPeers),
         ownership_changed: Arc::new(watch::channel(0).0),
         version_mismatch_log: Arc::default(),
-        erasures: Arc::new(crate::shard::erasure::Erasures::open(None)),
+        erasures: Arc::new(crate::shard::erasure::Erasures::none()),
         disk: Some(LogDisk { store, committer: committer.clone() }),
         effects: Arc::new(EffectLog::default()),
         outcomes_changed: Arc::new(watch::channel(0).0),

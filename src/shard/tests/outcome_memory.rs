@@ -105,7 +105,7 @@ async fn verification_and_restore_keep_outcomes_off_the_heap() {
     assert_small_heap("the verification");
 
     let restored = tempfile::tempdir().unwrap();
-    restore::restore(Input::open(&backup).unwrap(), &NewNode { shard_count: 1, ..new_node(&restored.path().join("1")) }, |_| {}, |_| {})
+    restore::restore(Input::open(&backup).unwrap(), &NewNode { shard_count: 1, ..new_node(&restored.path().join("1")) }, |_, _| {}, |_| {})
         .unwrap();
     assert_small_heap("the restore");
     let cluster = Cluster::start(1, Some(restored.path()), |config| config.shard_count = 1).await;

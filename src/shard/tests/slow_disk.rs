@@ -101,7 +101,7 @@ impl Held {
             peers: Arc::new(NoPeers),
             ownership_changed: Arc::new(watch::channel(0).0),
             version_mismatch_log: Arc::default(),
-            erasures: Arc::new(crate::shard::erasure::Erasures::open(None)),
+            erasures: Arc::new(crate::shard::erasure::Erasures::none()),
             disk: Some(LogDisk { store: store.clone(), committer: committer.clone() }),
             effects: Arc::new(EffectLog::default()),
             outcomes_changed: Arc::new(watch::channel(0).0),

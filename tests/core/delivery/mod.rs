@@ -11,3 +11,4 @@ mod survey_answers;
 mod outcomes;
 pub mod merges;
 mod timing;
+mod revocations;

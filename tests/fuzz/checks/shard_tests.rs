@@ -162,7 +162,7 @@ fn snapshot_corpus_passes() {
 
 #[test]
 fn backup_corpus_passes() {
-    let header = file::BackupHeader { cluster_id: "c1".to_owned(), shards: 2, made_at_ms: 7 };
+    let header = file::BackupHeader { cluster_id: "c1".to_owned(), shards: 2, made_at_ms: 7, generated_secrets: None };
     let mut shard = Vec::new();
     format::write(&mut shard, &Header { shard: ShardId(0), meta: meta() }, ledger().view().chunks()).unwrap();
     let mut writer = Writer::begin(Vec::new(), &header).unwrap();

@@ -364,3 +364,29 @@ async fn half_an_emoji_spoils_only_itself() {
     post(common(), "gzip", gzip(batch.as_bytes())).await.ok(200);
     assert_eq!(attributes(common(), &user).await, json!({"plan": "pro", "name": "Ann \u{fffd}"}));
 }
+
+#[tokio::test]
+async fn retried_batch_from_before_an_erasure_is_skipped() {
+    let (api, user, anonymous) = (Api::admin(common()), fresh("user"), fresh("anonymous"));
+    let old_identify = with(identify(&user, &json!({"email": "ann@example.com"})), "timestamp", ago(30));
+    let old_alias = json!({"type": "alias", "userId": user, "previousId": anonymous, "timestamp": ago(30)});
+    assert_eq!(send(common(), std::slice::from_ref(&old_identify)).await.ok(200)["accepted"], 1);
+    assert_eq!(api.delete(&format!("/v1/users/{user}")).await.status, 204);
+
+    let retries = [
+        json!({"batch": [old_identify]}),
+        json!({"batch": [old_identify], "sentAt": ago(0)}),
+        json!({"batch": [old_identify], "sentAt": ago(30)}),
+        json!({"batch": [old_alias]}),
+    ];
+    for retry in retries {
+        let result = api.post("/v1/batch", &retry).await.ok(200);
+        assert_eq!([&result["accepted"], &result["rejected"]], [0, 1], "{retry}");
+        assert!(result["errors"][0]["detail"].as_str().unwrap().contains("erased"), "{result}");
+        assert_eq!(api.get(&format!("/v1/users/{user}/export")).await.status, 404, "{retry}");
+    }
+
+    let new_identify = with(identify(&user, &json!({"plan": "pro"})), "timestamp", (Timestamp::now() + Duration::from_secs(1)).to_string());
+    assert_eq!(send(common(), &[old_identify, new_identify]).await.ok(200)["accepted"], 1);
+    assert_eq!(attributes(common(), &user).await, json!({"plan": "pro"}));
+}

@@ -126,3 +126,39 @@ async fn follow_up_that_tests_a_deleted_answer_excludes_the_user() {
         assert_eq!(reached, [reaches_ann, true], "{test}");
     }
 }
+
+#[tokio::test]
+async fn erasing_a_merged_id_removes_the_answers_that_its_user_remembers() {
+    let (survey, api) = (start_survey().await, Api::admin(common()));
+    let mut spec = survey.spec(1);
+    spec["remember"] = json!(["nps"]);
+    survey.put(&spec).await.ok(200);
+    let (ann, anonymous) = (survey.user(&fresh("ann")), survey.user(&fresh("anonymous")));
+    survey.respond(&anonymous, 2, &json!({"nps": 2})).await;
+    api.post(&format!("/v1/users/{}/merge", ann.id), &json!({"from": anonymous.id})).await.ok(200);
+    let remembers =
+        async || api.get(&format!("/v1/users/{}/export", ann.id)).await.ok(200)["remembered"].to_string().contains(r#""nps":2"#);
+    assert!(remembers().await);
+
+    let erased = run(&["user", "erase", &anonymous.id, "--url", &common().url(), "--key", ADMIN_KEY], &[]);
+    erased.succeeds();
+    assert!(erased.stderr.contains(&format!("merged into user `{}`", ann.id)), "{}", erased.stderr);
+    assert!(!remembers().await);
+    assert!(!offered_ids(&ann).await.contains(&json!(survey.id)), "Ann is not asked again");
+}
+
+#[tokio::test]
+async fn command_erases_the_users_in_a_file() {
+    let survey = start_survey().await;
+    let users = ["ann", "bob", "eve"].map(|name| survey.user(&fresh(name)));
+    for user in &users {
+        survey.respond(user, 2, &json!({"nps": 2})).await;
+    }
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, format!("name,user_id\r\nAnn,{}\r\nBob,{}\r\n", users[0].id, users[1].id)).unwrap();
+    let arguments = ["user", "erase", "", "--file", file.path().to_str().unwrap(), "--json", "--url", &common().url(), "--key", ADMIN_KEY];
+    let too_long = "x".repeat(1_000);
+    let erased = run(&arguments.map(|argument| if argument.is_empty() { &too_long } else { argument }), &[]);
+    assert_eq!((erased.code, serde_json::from_str::<Value>(&erased.stdout).unwrap()), (1, json!({"erased": 2, "invalid": 1})));
+    assert_eq!(columns(&survey.responses().await, &["user"]), json!([[users[2].id]]));
+}

@@ -4,3 +4,4 @@
 mod erasure;
 mod responses;
 mod restarts;
+mod restores;

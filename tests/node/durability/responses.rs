@@ -213,7 +213,7 @@ async fn merges_during_a_backup_lose_and_duplicate_nothing() {
     let responses = survey.responses().await;
     let folder = tempfile::tempdir().unwrap();
     let (file, data_dir) = (folder.path().join("backup"), node.data_dir());
-    let header = BackupHeader { cluster_id: "test".to_owned(), shards: 2, made_at_ms: 1 };
+    let header = BackupHeader { cluster_id: "test".to_owned(), shards: 2, made_at_ms: 1, generated_secrets: None };
     let mut writer = Writer::begin(std::fs::File::create(&file).unwrap(), &header).unwrap();
     for shard in 0..2 {
         let response = api.request(Method::GET, &format!("/v1/cluster/backup?cut=7&shard={shard}")).send().await.unwrap();

@@ -143,7 +143,8 @@ impl Worker {
 
     /// Makes one attempt at a backup, as the CLI does.
     async fn back_up(&mut self, shards: u16) -> Option<Vec<u8>> {
-        let header = BackupHeader { cluster_id: "simulated".to_owned(), shards, made_at_ms: WALL_MS.cast_unsigned() };
+        let header =
+            BackupHeader { cluster_id: "simulated".to_owned(), shards, made_at_ms: WALL_MS.cast_unsigned(), generated_secrets: None };
         let (mut writer, cut) = (Writer::begin(Vec::new(), &header).expect("a buffer accepts writes"), self.rng.random::<u64>());
         for shard in 0..shards {
             let bytes = self.fetch(&get(&format!("/v1/cluster/backup?shard={shard}&cut={cut}"))).await?;

@@ -32,10 +32,10 @@ pub(crate) async fn delete(api: web::Data<Api>, campaigns: web::Data<Campaigns>,
     let unknown = || Problem::new(Code::NotFound, "response not found; hint: use the `user` and `window` of a line of /responses");
     let window = query.text("window").map(str::parse).transpose().map_err(|_| unknown())?;
     let campaign = campaigns.settings(&id).await.map_err(|error| to_problem(&api, error))?;
-    match campaigns.responses_of(&campaign, &user, window).await?.as_slice() {
+    match campaigns.responses_of(campaign.number, &user, window).await?.as_slice() {
         [] => Err(unknown()),
         [response] => {
-            campaigns.delete_response(&campaign, response).await.map_err(|error| api.unavailable(error))?;
+            campaigns.delete_response(response).await.map_err(|error| api.unavailable(error))?;
             Ok(HttpResponse::NoContent().finish())
         }
         _ => Err(input::bad("window", "is required, because the user has several responses; hint: each line of /responses has it")),

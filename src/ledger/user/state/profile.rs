@@ -15,7 +15,7 @@ use crate::ledger::user::{Context, User};
 
 /// The maximum `spacing` of an engagement.
 pub(crate) const SPACING_MAX: Millis = Millis(90 * 24 * 3_600_000);
-/// How long a sign-out is retained. Tokens should not be valid for longer.
+/// How long a sign-out is stored with its user's ID, and how long an erasure is remembered.
 pub(crate) const SIGN_OUT_RETENTION: Millis = Millis(90 * 24 * 3_600_000);
 
 /// A user's state other than deliveries and devices.
@@ -67,6 +67,18 @@ pub(crate) struct SignedOut {
     /// In Unix seconds, like a token's issue time.
     pub before: u64,
     pub at: LedgerTime,
+}
+
+impl SignedOut {
+    /// Returns the sign-out of an erased user's links, which includes all of the erasure's second.
+    pub fn by_erasure(at: LedgerTime) -> SignedOut {
+        SignedOut { before: at.0 / 1_000 + 1, at }
+    }
+
+    /// Returns a sign-out that does not expire.
+    pub fn permanent(before: u64) -> SignedOut {
+        SignedOut { before, at: NEVER }
+    }
 }
 
 impl Profile {
@@ -215,6 +227,11 @@ impl User {
     /// Returns whether the user is connected or listed, and so can receive campaigns.
     pub(crate) fn may_get_campaigns(&self) -> bool {
         self.devices.is_present() || self.profile.as_ref().is_some_and(|profile| !profile.listed.is_empty())
+    }
+
+    /// Returns the sign-out if `Profile::pass_time` would remove it.
+    pub(crate) fn expiring_sign_out(&self, at: LedgerTime) -> Option<SignedOut> {
+        self.profile.as_ref()?.signed_out.filter(|signed_out| signed_out.at.plus(SIGN_OUT_RETENTION) <= at)
     }
 
     /// Returns whether a token issued at this time is rejected.

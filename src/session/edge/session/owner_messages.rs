@@ -181,7 +181,11 @@ impl Session {
             AttachRefused::Overloaded => limited("user_queue", too_many_pending()),
             AttachRefused::Replaced => Ending::bye(bye(CloseReason::Replaced)),
             AttachRefused::Merged => Ending::bye(bye(CloseReason::Merged)),
-            // Clients also look for "signed out" in this message.
+            // Clients also look for "signed out" in these messages.
+            AttachRefused::SignedOut if self.issued_at == 0 => Ending::refused(&Rejection::new(
+                Code::Unauthorized,
+                "the user signed out, and this token has no iat to show that it is newer; hint: add iat to the tokens that you sign",
+            )),
             AttachRefused::SignedOut => Ending::refused(&Rejection::new(
                 Code::Unauthorized,
                 "the user signed out after this token was issued; hint: get a new token",
