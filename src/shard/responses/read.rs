@@ -60,7 +60,7 @@ impl ResponseStore {
 
     /// Returns the user of each record. Blocks.
     pub(crate) fn respondents(&self) -> impl Iterator<Item = io::Result<UserId>> {
-        self.responses(&[], None).map(|response| Ok(response?.key.user))
+        self.responses(&[], None).map(|response| Ok(response?.0.key.user))
     }
 
     /// Returns the number of responses.
