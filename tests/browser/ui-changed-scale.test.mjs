@@ -55,7 +55,11 @@ test("a finished answer is sent unchanged, but is not selected on the new scale"
   await press(page, "back");
   await sees(page, NPS.title);
   assert.equal(await selected(page), 0);
-  await page.evaluate(() => engage.on("message", ({ message }) => message.type === "dismiss" && (window.sent = message.data)));
+  await page.evaluate(() =>
+    engage.on("message", ({ message }) => {
+      if (message.type === "dismiss") window.sent = message.data;
+    }),
+  );
   await press(page, "close");
   assert.deepEqual(await (await page.waitForFunction(() => window.sent)).jsonValue(), { q1: 5, $lang: "en" });
 });
