@@ -113,6 +113,8 @@ test("a duplicate can exclude the users who saw the original", async (t) => {
   await people.answer("bob", "first-copy", 1, { a: 1 });
   assert.equal(await reasonFor("ann", "first-copy"), "audience");
 
+  assert.equal((await api.call("DELETE", "/v1/campaigns/first")).status, 409, "the copy names the original");
+  await api.call("PATCH", "/v1/campaigns/first-copy", { body: { ended: true } });
   await api.call("DELETE", "/v1/campaigns/first");
   await go("/new?copy=first");
   await expectText(page.getByRole("main"), "has no record of them");

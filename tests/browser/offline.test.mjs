@@ -274,7 +274,10 @@ class Round {
     this.#record(`stored: ${JSON.stringify(response)}`);
     const winner = this.#completions.find(({ data }) => data.comment === response?.data.comment);
     assert.ok(winner, "the user was thanked, but no completion is stored");
-    assert.deepEqual(response.data, winner.data);
+    // G16: the completion does not replace an answer that the other device has stored meanwhile.
+    const isStoredFromOtherDevice = ({ device, question, value }) => device !== winner.device && value === response.data[question];
+    const kept = Object.fromEntries(this.#answers.filter(isStoredFromOtherDevice).map(({ question, value }) => [question, value]));
+    assert.deepEqual(response.data, { ...winner.data, ...kept });
     for (const { id } of SURVEY.questions) {
       const wasGiven = this.#answers.some(({ question, value }) => question === id && value === response.data[id]);
       assert.ok(wasGiven, `the stored ${id} is not one that the user gave`);

@@ -307,6 +307,11 @@ test("what is told of campaigns is as described", async () => {
   await ask(pause, { id: "nps", body: { archived: true } }, 200);
   await ask("GET /v1/campaigns/{id}/assignments", { id: "nps" }, 410);
   await ask("DELETE /v1/campaigns/{id}", { id: "nps" }, 200);
+  const everyone = { engagement: { payload: 1 }, audience: "everyone" };
+  const followUp = { ...everyone, audience: { match: { $campaign: { id: "original", match: { state: "completed" } } } } };
+  await ask("PUT /v1/campaigns/{id}", { id: "original", body: everyone }, 201);
+  await ask("PUT /v1/campaigns/{id}", { id: "follow-up", body: followUp }, 201);
+  for (const [id, status] of [["original", 409], ["follow-up", 200], ["original", 200]]) await ask("DELETE /v1/campaigns/{id}", { id }, status);
   await ask("DELETE /v1/campaigns/{id}", { id: "nobody" }, 404);
   await ask("DELETE /v1/campaigns/{id}", { id: "%00" }, 400);
   await ask(pause, { id: "nps", body: { paused: true } }, 409);

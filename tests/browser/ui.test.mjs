@@ -643,7 +643,7 @@ test("an edit that can't be drawn makes it the app's, and one that can brings it
 });
 
 test("what was chosen and not sent is there again when a long loss of the line took the survey away", async () => {
-  const questions = [{ id: "why", type: "one", title: "Why?", choices: [{ id: "price", text: "The price" }, { id: "slow", text: "It is slow" }], other: true }, WHY];
+  const questions = [{ id: "why", type: "one", title: "Why?", choices: [{ id: "price", text: "The price" }, { id: "slow", text: "It is slow" }], other: true }, { ...WHY, id: "last" }];
   const payload = { kind: "survey", questions: [{ ...WHY, id: "first" }, ...questions] };
   const page = await open({ payload, nextStep: 2, data: { first: "Hello" } });
   await page.getByRole("radio", { name: "Other" }).check();

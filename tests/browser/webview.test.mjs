@@ -204,7 +204,7 @@ test("a draft restores a survey in a new WebView, even if the engagement has no 
 
 for (const way of ["progress", "a new offer"]) {
   test(`merged answers at a lower step replace the view's own, by ${way}`, async () => {
-    const survey = { kind: "survey", questions: [..."abc"].map((id) => ({ id, type: "text", title: id })) };
+    const survey = { kind: "survey", lang: "en", questions: [..."abc"].map((id) => ({ id, type: "text", title: id })) };
     const host = await load();
     const answer = async (id, text, label) => {
       await host.page.getByRole("textbox", { name: id }).fill(text);

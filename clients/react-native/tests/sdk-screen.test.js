@@ -8,6 +8,7 @@ import { chromium } from "./chromium-webview.js";
 const MINUTE_MS = 60_000;
 const URGENT = { priority: 100, window: "5m", settle_on: "completed" };
 const ON_COMPLETED = { settle_on: "completed" };
+const ON_SHOWN = { settle_on: "shown" };
 const BUTTONS = [{ text: "Yes" }, { text: "No", does: "dismiss" }];
 const SURVEY = { kind: "survey", thanks: "Thank you!", questions: ["Why?", "What else?"].map((title, index) => ({ id: `q${index}`, type: "text", title })) };
 
@@ -152,7 +153,7 @@ describe("S1", () => {
 describe("S2", () => {
   test("a toast survives a change of screen and an app switch, and settles after a continuous second", async () => {
     await start({ screen: "reports" });
-    await app.publish("news", message("toast", "News", { where: "/reports" }));
+    await app.publish("news", message("toast", "News", { where: "/reports" }), ON_SHOWN);
     await seen("News");
     pass(600);
     await showScreen("home");
@@ -173,7 +174,7 @@ describe("S2", () => {
 
   test("a toast that hides for the app's keyboard is not used up", async () => {
     await start();
-    await app.publish("news", message("toast", "News"));
+    await app.publish("news", message("toast", "News"), ON_SHOWN);
     await seen("News");
     setKeyboard("app");
     await until("the toast is hidden", () => app.isViewHidden());
@@ -328,7 +329,7 @@ describe("S4", () => {
 
   test("a settled toast makes room after five seconds, and returns", async () => {
     await start();
-    await app.publish("old", message("toast", "Old"));
+    await app.publish("old", message("toast", "Old"), ON_SHOWN);
     const old = await seen("Old");
     await app.publish("new", message("banner", "New"), { priority: 1, ...ON_COMPLETED });
     await received("new");
@@ -346,7 +347,7 @@ describe("S4", () => {
 describe("S5", () => {
   test("a ttl removes a settled toast. Sleep counts, and setting the clock back does not", async () => {
     await start();
-    await app.publish("news", message("toast", "News"), { ttl: "2m" });
+    await app.publish("news", message("toast", "News"), { ttl: "2m", ...ON_SHOWN });
     const page = await seen("News");
     pass(1000);
     await expectState("news", "completed");

@@ -185,7 +185,7 @@ async fn unreachable_not_before_is_rejected_with_a_hint() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     let in_hours = |hours: u64| clock::wall_ms() + hours * HOUR_MS;
     let unreachable = [
-        (json!({"not_before": in_hours(48)}), "window"),
+        (json!({"not_before": in_hours(48), "window": "24h"}), "window"),
         (json!({"not_before": in_hours(2), "window": "90m"}), "window"),
         (json!({"not_before": in_hours(2), "ttl": "1h"}), "ttl"),
         (json!({"not_before": in_hours(2), "ttl": "1h", "window": "7d"}), "ttl"),
@@ -206,6 +206,7 @@ async fn unreachable_not_before_is_rejected_with_a_hint() {
     for days in [2, 45, 365] {
         let mut engagement = with("id", json!(fresh("late")));
         engagement["not_before"] = json!(in_hours(days * 24) + HOUR_MS / 2);
+        engagement["window"] = json!("24h");
         let detail = api.publish(&user, &engagement).await.problem(400, "bad_request")["detail"].to_string();
         let window = detail.split_once("like \\\"").and_then(|(_, rest)| rest.split_once('\\')).expect("the hint suggests a window").0;
         engagement["window"] = json!(window);

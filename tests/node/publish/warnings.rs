@@ -187,10 +187,11 @@ async fn publish_after_a_withdrawal_warns_until_a_reset() {
 async fn schedule_warns_if_the_wait_uses_up_the_lifetime() {
     let now = server_time().await;
     for (wait_minutes, mut body, cause) in [
-        (24 * 60 - 2, json!({}), Some("leaves only 2m to deliver the engagement; hint: the `window`")),
+        (24 * 60 - 2, json!({"window": "24h"}), Some("leaves only 2m to deliver the engagement; hint: the `window`")),
         (7 * 24 * 60 - 30, json!({"window": "7d"}), Some("leaves only 30m")),
         (58, json!({"ttl": "1h"}), Some("hint: the `ttl`")),
-        (22 * 60, json!({}), None),
+        (22 * 60, json!({"window": "24h"}), None),
+        (24 * 60 - 2, json!({}), None),
         (24 * 60 - 2, json!({"window": "2d"}), None),
         (24 * 60 - 2, json!({"window": "forever"}), None),
         (1, json!({"window": "3m", "priority": 100}), None),
