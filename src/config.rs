@@ -140,12 +140,6 @@ impl Config {
         check::check(self)
     }
 
-    /// Returns a warning if tokens issued for other applications would be accepted.
-    #[must_use]
-    pub(crate) fn token_advice(&self) -> Option<String> {
-        relations::token_advice(&self.auth)
-    }
-
     /// Returns warnings about settings that are valid but probably unintended.
     #[must_use]
     pub fn advice(&self) -> Vec<String> {

@@ -14,6 +14,7 @@ use super::units::Span;
 use super::{Auth, Cluster, Config, relations};
 use crate::protocol::links;
 use crate::protocol::origin::Origin;
+use crate::protocol::token::NO_CLAIM;
 
 /// The token secret signs for every user, so it must be at least as long as the HS256 hash.
 const JWT_SECRET_MIN_BYTES: usize = 32;
@@ -37,6 +38,7 @@ pub(super) fn check(config: &Config) -> Result<(), ConfigError> {
     check_files(config, &mut problems);
     secrets(config, &mut problems);
     check_required_secrets(config, &mut problems);
+    check_provider_claims(&config.auth, &mut problems);
     config.auth.oidc.check(&mut problems);
     if problems.is_empty() { Ok(()) } else { Err(ConfigError::Invalid(problems)) }
 }
@@ -195,6 +197,20 @@ fn secrets(config: &Config, problems: &mut Vec<Problem>) {
     // Errors in reading the file were reported when it was loaded.
     cluster_secrets(cluster, &cluster.secrets().unwrap_or_default(), problems);
     api_keys(auth, problems);
+}
+
+/// Requires an issuer and an audience with public keys, because a provider signs the tokens of many apps with them.
+fn check_provider_claims(auth: &Auth, problems: &mut Vec<Problem>) {
+    if !auth.has_provider() {
+        return;
+    }
+    for (key, claim, accepted) in [("auth.issuer", "iss", &auth.issuer), ("auth.audience", "aud", &auth.audience)] {
+        if accepted.is_empty() {
+            let cause = "the same public keys can verify the tokens of other apps";
+            let hint = format!("set it to the {claim} claim of your app's tokens, or to {NO_CLAIM:?} if they have no {claim}");
+            problems.push(Problem::of(key, format!("is missing: {cause}; hint: {hint}")));
+        }
+    }
 }
 
 /// Validates the token secrets. An unreadable file is reported when it is loaded.

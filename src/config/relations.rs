@@ -1,7 +1,7 @@
 //! Checks relations between configuration values and produces warnings. `check` and `ranges` validate single values.
 
 use super::error::Problem;
-use super::{Auth, Config, Outcomes, Responses, Secret, Span, Storage, address};
+use super::{Config, Outcomes, Responses, Secret, Span, Storage, address};
 use crate::ledger::model::engagement::DATA_MAX_BYTES;
 use crate::protocol::origin::Origin;
 
@@ -88,21 +88,6 @@ fn offers_bytes(config: &Config) -> u64 {
     OFFERS_MAX.min(u64::from(config.buffer.max_deliveries)).saturating_mul(DATA_MAX_BYTES as u64 + ENVELOPE_BYTES)
 }
 
-/// Returns a warning if tokens issued for other applications would be accepted.
-pub(super) fn token_advice(auth: &Auth) -> Option<String> {
-    if !auth.has_provider() || !auth.audience.is_empty() {
-        return None;
-    }
-    let (scope, keys) = if auth.issuer.is_empty() {
-        ("from any issuer and for any audience", "auth.issuer and auth.audience")
-    } else {
-        ("for any audience", "auth.audience")
-    };
-    Some(format!(
-        "tokens are accepted {scope}, so tokens that the identity provider signs for other apps also work; hint: make sure that your tokens have an aud claim, then set {keys}"
-    ))
-}
-
 /// Returns a warning if the advertised address leads to this node only through a proxy or a port mapping.
 fn advertise_advice(config: &Config) -> Option<String> {
     let (advertise, listen) = (config.cluster.advertise.as_deref()?, config.cluster.listen);
@@ -156,7 +141,6 @@ pub(super) fn advice(config: &Config) -> Vec<String> {
         }
     }
     advice.extend(advertise_advice(config));
-    advice.extend(token_advice(&config.auth));
     if config.auth.jwks_url.as_ref().is_some_and(|url| url.starts_with("http://")) {
         advice.push(
             "auth.jwks_url does not use TLS, so an attacker on the network path could substitute keys; hint: use https://".to_owned(),

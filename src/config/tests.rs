@@ -349,11 +349,15 @@ fn risky_settings_produce_advice() {
 }
 
 #[test]
-fn provider_without_audience_produces_advice() {
-    let advice = |auth: &str| load(&format!("[auth]\njwks_url = \"https://idp.example/keys\"\n{auth}"), &NONE).unwrap().advice().concat();
-    assert!(advice("").ends_with("an aud claim, then set auth.issuer and auth.audience"));
-    assert!(advice("issuer = \"https://idp.example\"").ends_with("an aud claim, then set auth.audience"));
-    assert_eq!(advice("audience = \"app\""), "");
+fn public_keys_require_an_issuer_and_an_audience() {
+    for keys in ["jwks_url = \"https://idp.example/keys\"", "jwks_file = \"/dev/null\"", "jwt_public_key_file = \"/dev/null\""] {
+        assert_error_contains(&format!("[auth]\n{keys}"), &NONE, &["auth.issuer is missing", "auth.audience is missing", "\"none\""]);
+    }
+    let text = |claims: &str| format!("[auth]\njwks_url = \"https://idp.example/keys\"\n{claims}");
+    assert_error_contains(&text("issuer = \"https://idp.example\""), &NONE, &["auth.audience is missing"]);
+    assert_error_contains(&text("audience = \"app\""), &NONE, &["auth.issuer is missing"]);
+    let config = load(&text("issuer = \"https://idp.example\"\naudience = \"none\""), &NONE).unwrap();
+    assert_eq!(config.advice().concat(), "");
 }
 
 #[test]

@@ -164,7 +164,7 @@ impl NodeCore {
         let clients = ClientEdge::new(Arc::clone(&edge), clustered.router.clone(), config.http.client_origins());
         let cluster =
             Cluster::new(clustered.status.clone(), clustered.metrics.clone(), shards.clone(), config.http.request_timeout.duration());
-        let cluster = cluster.with_advice(config.token_advice()).with_scheme(config.http.scheme());
+        let cluster = cluster.with_scheme(config.http.scheme());
         let cluster = cluster.with_exports(clustered.fetcher.clone(), Arc::clone(&clustered.export_permits));
         let campaigns = wiring::campaigns(config, &clustered);
         let users: Arc<dyn Users> = clustered.router.clone();

@@ -209,6 +209,8 @@ async fn invalid_token_key_is_reported() {
     let path = dir.path().join("key.pem");
     std::fs::write(&path, "no key").unwrap();
     config.auth.jwt_public_key_file = Some(path);
+    config.auth.issuer = vec!["idp".to_owned()];
+    config.auth.audience = vec!["app".to_owned()];
     let error = Node::start(config).await.err().unwrap().to_string();
     assert!(error.starts_with("auth.jwt_public_key_file: "), "{error}");
 }

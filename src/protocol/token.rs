@@ -164,12 +164,15 @@ pub struct Verifier {
     issued: Option<IssuedKind>,
 }
 
+/// The value of `auth.issuer` or `auth.audience` that accepts tokens without that claim.
+pub(crate) const NO_CLAIM: &str = "none";
+
 /// Requirements on a token besides its signature.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Rules {
-    /// Accepted issuers. Empty accepts any issuer.
+    /// Accepted issuers. Empty accepts any issuer, and `none` accepts a token without one.
     pub issuers: Vec<String>,
-    /// Accepted audiences. Empty accepts any audience.
+    /// Accepted audiences. Empty accepts any audience, and `none` accepts a token without one.
     pub audiences: Vec<String>,
     /// Allowed clock skew of the issuer.
     pub leeway_ms: u64,

@@ -85,7 +85,7 @@ def settings_reach_the_node_as_they_were_meant() -> None:
         settings: dict[str, dict[str, Any]] = {
             "http": {"listen": "[::]:7400", "allowed_origins": ["https://a.example", "https://b.example"], "access_log": "off"},
             "cluster": {"shards": 32, "secret_file": str(secret), "advertise": "engage-0.engage-nodes:7401"},
-            "auth": {"jwt_secret_file": None, "jwks_url": "https://id.example/keys?a=1&b=2", "issuer": 'Zoë "<\\>', "api_keys_file": str(keys)},
+            "auth": {"jwt_secret_file": None, "jwks_url": "https://id.example/keys?a=1&b=2", "issuer": 'Zoë "<\\>', "audience": "none", "api_keys_file": str(keys)},
             "limits": {"connections": 1_000_000},
         }
         text = pod_of(rendered({"settings": settings}))["metadata"]["annotations"]["engage.toml"]

@@ -172,7 +172,7 @@ fn private_or_unusable_token_key_is_rejected() {
     let path = dir.path().join("key");
     let with = |key: &str, content: &str, part: &str| {
         std::fs::write(&path, content).expect("a file can be written");
-        assert_rejected(&expected, &[(key, text(&path))], &[key, part]);
+        assert_rejected(&expected, &[(key, text(&path)), ("auth.issuer", "idp"), ("auth.audience", "app")], &[key, part]);
     };
     for algorithm in [Algorithm::RS256, Algorithm::ES256, Algorithm::EdDSA] {
         with("auth.jwt_public_key_file", &Issuer::new(algorithm).private_pem, "private key");

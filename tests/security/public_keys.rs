@@ -27,7 +27,7 @@ fn start_with_keys(key: &str, content: &str) -> NodeWithKeys {
     let path = dir.path().join("keys");
     std::fs::write(&path, content).expect("a file can be written");
     let settings = settings().without("auth.jwt_secret").with(key, path.to_str().expect("a UTF-8 path"));
-    NodeWithKeys { node: Node::start(settings), _dir: dir }
+    NodeWithKeys { node: Node::start(settings.with("auth.issuer", "none").with("auth.audience", "none")), _dir: dir }
 }
 
 /// The issuers in a JWKS, by key ID, and a node that uses that JWKS.

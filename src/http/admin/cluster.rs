@@ -36,8 +36,6 @@ pub struct Cluster {
     pub(crate) metrics_requests: Arc<Semaphore>,
     /// Deadline for committing a membership change.
     request_timeout: Duration,
-    /// Warnings about this node's configuration.
-    advice: Vec<String>,
     /// URL scheme of the nodes' HTTP ports. Either all nodes of a cluster use TLS there, or none does.
     pub(crate) scheme: &'static str,
 }
@@ -60,7 +58,6 @@ impl Cluster {
             backups: Arc::new(Semaphore::new(EXPORTS_MAX)),
             metrics_requests: Arc::new(Semaphore::new(METRICS_REQUESTS_MAX)),
             request_timeout,
-            advice: Vec::new(),
             scheme: "http",
         }
     }
@@ -75,12 +72,6 @@ impl Cluster {
     #[must_use]
     pub(crate) fn with_scheme(self, scheme: &'static str) -> Cluster {
         Cluster { scheme, ..self }
-    }
-
-    /// Sets the warning about this node's configuration.
-    #[must_use]
-    pub(crate) fn with_advice(self, advice: Option<String>) -> Cluster {
-        Cluster { advice: advice.into_iter().collect(), ..self }
     }
 
     /// Starts a change that puts the named node into `state`. A dry run only returns the warnings.
@@ -217,7 +208,7 @@ pub(crate) struct ChangeBody {
     responses((status = 200, description = "The cluster as seen by the responding node.", body = ClusterBody)),
 )]
 pub async fn cluster(cluster: web::Data<Cluster>) -> HttpResponse {
-    let advice = cluster.advice.iter().cloned().chain(cluster.members.warnings()).collect();
+    let advice = cluster.members.warnings();
     HttpResponse::Ok().json(ClusterBody { advice, ..to_body(cluster.members.view()) })
 }
 

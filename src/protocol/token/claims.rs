@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use serde_json::Value;
 
-use super::{Access, Claims, Rules, TAGS_CLAIM, TokenError, tags};
+use super::{Access, Claims, NO_CLAIM, Rules, TAGS_CLAIM, TokenError, tags};
 use crate::ledger::model::ids::{DeviceId, IdError, UserId};
 
 /// Timestamps in this range are assumed to be ms by mistake (the years 2001 to 5138). Larger values mean "never".
@@ -44,12 +44,17 @@ pub(super) fn read(claims: &Value, rules: &Rules, now_wall_ms: u64) -> Result<Cl
     Ok(Claims { user, device, expires_at_ms, issued_at, tags, access: Access::User })
 }
 
+fn may_be_absent(accepted: &[String]) -> bool {
+    accepted.iter().any(|known| known == NO_CLAIM)
+}
+
 fn check_issuer(issuer: &Value, accepted: &[String]) -> Result<(), TokenError> {
     match issuer {
         _ if accepted.is_empty() => Ok(()),
         // Issuers are often written with and without a trailing slash.
         Value::String(issuer) if accepted.iter().any(|known| known.trim_end_matches('/') == issuer.trim_end_matches('/')) => Ok(()),
         Value::String(_) => Err(TokenError::Issuer),
+        Value::Null if may_be_absent(accepted) => Ok(()),
         Value::Null => Err(TokenError::Missing { claim: "iss", hint: "set it to a value from auth.issuer" }),
         other => Err(wrong_type("iss", other, "a string")),
     }
@@ -60,6 +65,7 @@ fn check_audience(audience: &Value, accepted: &[String]) -> Result<(), TokenErro
     match audience {
         _ if accepted.is_empty() || one_or_several(audience).iter().any(is_accepted) => Ok(()),
         Value::String(_) | Value::Array(_) => Err(TokenError::Audience),
+        Value::Null if may_be_absent(accepted) => Ok(()),
         Value::Null => Err(TokenError::Missing { claim: "aud", hint: "set it to a value from auth.audience" }),
         other => Err(wrong_type("aud", other, "a string or a list of strings")),
     }

@@ -144,6 +144,19 @@ fn timestamp_in_ms_is_rejected_by_claim_name() {
 }
 
 #[test]
+fn none_accepts_only_tokens_without_the_claim() {
+    let rules = Rules { issuers: vec![NO_CLAIM.into()], audiences: vec![NO_CLAIM.into()], ..Rules::default() };
+    let verifier = Verifier::from_secret(SECRET).unwrap().by(rules);
+    let error = |claims: Value| {
+        let token = jsonwebtoken::encode(&jsonwebtoken::Header::default(), &claims, &jsonwebtoken::EncodingKey::from_secret(SECRET));
+        verifier.verify(&token.unwrap(), 1_000).err()
+    };
+    assert_eq!(error(json!({"sub": "ann", "exp": 60})), None);
+    assert_eq!(error(json!({"sub": "ann", "exp": 60, "iss": "another tenant"})), Some(TokenError::Issuer));
+    assert_eq!(error(json!({"sub": "ann", "exp": 60, "aud": "another app"})), Some(TokenError::Audience));
+}
+
+#[test]
 fn rejected_claim_is_named_with_its_cause() {
     let rules = Rules { issuers: vec!["idp".into()], audiences: vec!["app".into()], ..Rules::default() };
     let verifier = Verifier::from_secret(SECRET).unwrap().by(rules);

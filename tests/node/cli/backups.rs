@@ -236,6 +236,7 @@ async fn drill_contacts_nothing_and_writes_no_backups() {
     let backup_url = format!("file://{}", scheduled.path().display());
     let settings = settings.with("backup.url", &backup_url).with("backup.every", "1s").with("traces.otlp_url", &url);
     let settings = settings.with("traces.sample_percent", "100").without("auth.jwt_secret").with("auth.jwks_url", &url);
+    let settings = settings.with("auth.issuer", "none").with("auth.audience", "none");
     let mut copy = Member::new("drill", settings.clone(), Host::on_loopback());
     let settings = settings.with("node.data_dir", path_str(&copy.data_dir()));
     let environment: Vec<(&str, &str)> = settings.environment().iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();

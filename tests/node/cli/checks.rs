@@ -26,6 +26,19 @@ fn valid_configuration_passes() {
 }
 
 #[test]
+fn key_set_without_issuer_and_audience_fails_the_check_and_the_start() {
+    let (home, path) = config_file("[auth]\njwks_url = \"http://127.0.0.1:1/keys\"\n");
+    let (path, data_dir) = (path.to_str().expect("a UTF-8 path"), home.path().to_str().expect("a UTF-8 path"));
+    for arguments in [&["check", path][..], &["serve"]] {
+        let output = run(arguments, &[("ENGAGE_CONFIG", path), ("ENGAGE_NODE__DATA_DIR", data_dir)]);
+        assert_eq!(output.code, 1, "{}", output.stderr);
+        for part in ["auth.issuer is missing", "auth.audience is missing", "\"none\""] {
+            assert!(output.stderr.contains(part), "{}", output.stderr);
+        }
+    }
+}
+
+#[test]
 fn invalid_setting_is_reported_by_key() {
     let invalid = [
         ("[window]\nlength = \"soon\"\n", "window.length"),
@@ -64,7 +77,7 @@ fn unusable_keys_and_certificates_are_reported() {
         path
     };
     let long = write_file("long.pem", include_str!("../../support/keys/rsa8208.pub.pem"));
-    let output = check(&format!("[auth]\njwt_public_key_file = {long:?}\n"), &[]);
+    let output = check(&format!("[auth]\njwt_public_key_file = {long:?}\nissuer = \"idp\"\naudience = \"app\"\n"), &[]);
     assert_eq!(output.code, 1, "{}", output.stderr);
     assert!(output.stderr.contains("auth.jwt_public_key_file") && output.stderr.contains("longer than 8192 bits"), "{}", output.stderr);
 

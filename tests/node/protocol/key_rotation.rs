@@ -99,7 +99,8 @@ impl Provider {
     }
 
     fn settings(&self) -> Settings {
-        Settings::new().without("auth.jwt_secret").with("auth.jwks_url", &self.url)
+        let settings = Settings::new().without("auth.jwt_secret").with("auth.jwks_url", &self.url);
+        settings.with("auth.issuer", "https://idp.example").with("auth.audience", "app")
     }
 }
 
@@ -132,7 +133,7 @@ async fn wait_for_first_fetch(node: &Node) {
 async fn jwks_rotation_is_followed_and_cached_keys_survive_an_outage() {
     let (old, new, unknown) = (Key::new("2025"), Key::new("2026"), Key::new("stranger"));
     let provider = Provider::new(Behavior::Keys(vec![old.public()])).await;
-    let mut node = Node::start(provider.settings().with("auth.issuer", "https://idp.example").with("auth.audience", "app"));
+    let mut node = Node::start(provider.settings());
     let no_extra = json!({});
     assert_accepted(&node, &old.sign(&claims(&no_extra))).await;
     for (claim, other) in [("aud", json!("another-app")), ("iss", json!("https://other.example/")), ("aud", Value::Null)] {

@@ -22,7 +22,8 @@ fn signed_with_the_private_key(claims: &Value) -> String {
 
 #[tokio::test]
 async fn public_key_accepts_only_tokens_signed_by_its_private_key() {
-    let node = Node::start(Settings::new().without("auth.jwt_secret").with("auth.jwt_public_key_file", PUBLIC_KEY_FILE));
+    let settings = Settings::new().without("auth.jwt_secret").with("auth.jwt_public_key_file", PUBLIC_KEY_FILE);
+    let node = Node::start(settings.with("auth.issuer", "none").with("auth.audience", "none"));
     let user = fresh("user");
     let claims = json!({"sub": user, "exp": seconds_from_now(3600)});
     let good = signed_with_the_private_key(&claims);
@@ -35,6 +36,7 @@ async fn public_key_accepts_only_tokens_signed_by_its_private_key() {
         relabelled(&user, "EdDSA"),
         unsigned(&user),
         signed_with_the_private_key(&json!({"sub": user})),
+        signed_with_the_private_key(&json!({"sub": user, "exp": seconds_from_now(3600), "aud": "another-app"})),
     ];
     for token in forged {
         println!("token: {token}");
