@@ -1,11 +1,12 @@
 //! Selects the node and API key for client commands. Missing options fall back to the local node's configuration and
-//! generated secrets, so no options are needed on the node's machine.
+//! generated secrets, so no options are needed on the node's machine. Those secrets are sent only to that node.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::path::PathBuf;
 
 use anyhow::{anyhow, bail};
 use clap::Args;
+use reqwest::Url;
 
 use super::value_parsers;
 use crate::client::{Api, Claims};
@@ -65,7 +66,7 @@ pub(super) struct Target {
     /// URL of the node [default: http.listen from the configuration, normally http://127.0.0.1:7400]
     #[arg(long)]
     url: Option<String>,
-    /// API key [default: a key from the configuration, or the key that the local node generated]
+    /// API key; required if --url is not the local node [default: a key from the configuration, or the generated key]
     #[arg(long, env = "ENGAGE_API_KEY", hide_env_values = true, allow_hyphen_values = true, value_parser = value_parsers::secret)]
     key: Option<Secret>,
     #[command(flatten)]
@@ -126,7 +127,20 @@ impl Target {
         }
     }
 
+    /// Fails if `--url` is not the node that the local configuration describes. `instead` is the alternative to suggest.
+    pub(super) fn require_local_node(&self, instead: &str) -> anyhow::Result<()> {
+        let Some(url) = &self.url else { return Ok(()) };
+        let listen = self.local.load()?.http.listen;
+        if !leads_to(url, listen) {
+            bail!(
+                "--url is not the local node at http.listen = {listen}, so that node's credentials are not sent there; hint: {instead}, or select the node's configuration with --config or ENGAGE_HTTP__LISTEN"
+            );
+        }
+        Ok(())
+    }
+
     fn local_key(&self, need: Permission) -> anyhow::Result<String> {
+        self.require_local_node("pass a key with --key or ENGAGE_API_KEY")?;
         let config = self.local.load()?;
         if let Some(key) = least_privileged_key(&config.auth.api_keys, need) {
             return Ok(key);
@@ -154,6 +168,25 @@ pub(super) fn url_of(config: &Config) -> String {
         ip => ip,
     };
     format!("{}://{}", config.http.scheme(), SocketAddr::new(host, listen.port()))
+}
+
+/// Returns whether `url` leads to the listener at `listen` on this machine. Names are resolved, because a node with TLS
+/// is called by a name in its certificate. Another port on loopback does not count, because it can be a tunnel.
+fn leads_to(url: &str, listen: SocketAddr) -> bool {
+    let addresses = Url::parse(url).ok().and_then(|url| url.socket_addrs(|| None).ok()).unwrap_or_default();
+    let is_listener = |address: &SocketAddr| *address == listen || (listen.ip().is_unspecified() && address.port() == listen.port());
+    addresses.iter().any(is_listener) && addresses.iter().all(|address| is_own_address(*address))
+}
+
+/// Returns whether an address belongs to this machine. Connecting a UDP socket selects a route and sends nothing.
+fn is_own_address(address: SocketAddr) -> bool {
+    let source = || {
+        let any: IpAddr = if address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
+        let socket = UdpSocket::bind((any, 0))?;
+        socket.connect(address)?;
+        socket.local_addr()
+    };
+    address.ip().is_loopback() || source().is_ok_and(|source| source.ip() == address.ip())
 }
 
 /// Returns the least privileged key that grants `need`, ignoring hashed keys.
@@ -210,6 +243,23 @@ mod tests {
         let target = Target { url: None, key: None, local: Local { config: Some(file), data_dir: None } };
         let error = target.key(Permission::Read).expect_err("a publish key cannot read").to_string();
         assert!(error.contains("needs one of these roles: read, editor, admin;"), "{error}");
+    }
+
+    #[test]
+    fn only_the_configured_listener_is_local() {
+        for (url, listen, expected) in [
+            ("http://127.0.0.1:7400/", "127.0.0.1:7400", true),
+            ("https://localhost:7400", "127.0.0.1:7400", true),
+            ("http://127.0.0.2:7400", "0.0.0.0:7400", true),
+            ("https://[::1]", "[::]:443", true),
+            ("http://127.0.0.1:7500", "127.0.0.1:7400", false),
+            ("http://127.0.0.1:7500", "0.0.0.0:7400", false),
+            ("http://127.0.0.2:7400", "127.0.0.1:7400", false),
+            ("http://127.0.0.1:7400@127.0.0.1:7500", "127.0.0.1:7400", false),
+            ("no URL", "127.0.0.1:7400", false),
+        ] {
+            assert_eq!(leads_to(url, listen.parse().expect("the address is valid")), expected, "{url} and {listen}");
+        }
     }
 
     #[test]

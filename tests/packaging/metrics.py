@@ -81,7 +81,7 @@ def work(pair: list[nodes.Node], folder: pathlib.Path) -> None:
     device = nodes.Program(
         [str(nodes.binary()), "connect", "--url", f"http://127.0.0.1:{pair[1].port}", "--user", "ann", "--device", "phone", "--ack"],
         folder / "device.log",
-        pair[0].env,
+        pair[1].env,
     )
     device.start()
     try:

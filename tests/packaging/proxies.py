@@ -173,7 +173,9 @@ def going_through(proxy: Proxy, folder: pathlib.Path, env: dict[str, str]) -> It
     url = f"http://127.0.0.1:{proxy.public_port}"
     token = subprocess.run([str(nodes.binary()), "token", "--user", stream_user], env=env, capture_output=True, text=True, check=True).stdout.strip()
     stream = Stream(proxy.public_port, stream_user, token)
-    device = nodes.Program([str(nodes.binary()), "connect", "--url", url, "--user", socket_user, "--device", "phone", "--ack"], folder / f"{proxy.name}-device.log", env)
+    # The proxy is not the local node, so the command needs a token.
+    socket_token = subprocess.run([str(nodes.binary()), "token", "--user", socket_user], env=env, capture_output=True, text=True, check=True).stdout.strip()
+    device = nodes.Program([str(nodes.binary()), "connect", "--url", url, "--user", socket_user, "--device", "phone", "--ack", "--token", socket_token], folder / f"{proxy.name}-device.log", env)
     publishers = [Publisher(proxy.internal_port, user) for user in (socket_user, stream_user)]
     crowd = Crowd(proxy.public_port, proxy.name, CROWD)
     try:

@@ -163,6 +163,7 @@ impl Connect {
         match self.given_token() {
             Some(token) => Ok(token.to_owned()),
             None => {
+                self.target.require_local_node("pass a token with --token")?;
                 let claims = Claims::new(&self.user, Some(&self.device), clock::wall_ms(), TOKEN_TTL.ms());
                 self.target.local.sign(claims, "pass a token with --token")
             }

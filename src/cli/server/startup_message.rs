@@ -61,13 +61,16 @@ impl Greeting<'_> {
             self.secrets_file().display()
         );
         let (node, local) = self.options();
+        // The commands send the generated secrets only to the address in `http.listen`.
+        let address = self.url.split_once("://").map(|(_, address)| address).filter(|_| !node.is_empty());
+        let listen = address.map(|address| format!("ENGAGE_HTTP__LISTEN={address} ")).unwrap_or_default();
         // `--ack` completes every campaign of its user, so this must not be the user of the tutorial's app.
         for command in [
             format!("connect --user bob --device phone --ack{node}{local}"),
             format!("publish --user bob --id hello --payload '{{\"title\":\"Hello, Bob\"}}'{node}{local}"),
             format!("token --user bob{local}"),
         ] {
-            text += &format!("\n  {} {command}", self.program);
+            text += &format!("\n  {listen}{} {command}", self.program);
         }
         text + "\n"
     }
@@ -130,6 +133,7 @@ mod tests {
         let greeting = Greeting { config: &config, url: url_of(&config), file: None, program: "engage".to_owned() };
         let (node, local) = greeting.options();
         assert_eq!(node, " --url http://127.0.0.1:7500");
+        assert!(greeting.first_start().contains("\n  ENGAGE_HTTP__LISTEN=127.0.0.1:7500 engage publish "));
         assert_eq!(local, r#" --data-dir "/srv/it's mine""#);
     }
 }

@@ -148,7 +148,7 @@ async fn connect_prints_messages_and_acks_on_request() {
     api.queue_plain(&user, "x").await;
     let url = common().url();
     let connect = ["connect", "--user", &user, "--device", "d1", "--ack", "--json", "--url", &url];
-    let mut running = Running::start(&connect, &[("ENGAGE_AUTH__JWT_SECRET", SECRET)]);
+    let mut running = Running::start(&connect, &[("ENGAGE_AUTH__JWT_SECRET", SECRET), ("ENGAGE_HTTP__LISTEN", &common().address())]);
     let mut seen: Vec<String> = Vec::new();
     while !seen.iter().any(|kind| kind == "confirm") {
         let line = running.line();
@@ -177,7 +177,10 @@ fn configured_read_or_publish_key_can_show_campaigns() {
     for (key, role) in [(READ_KEY, "read"), (PUBLISH_KEY, "publish")] {
         let configured = format!("desk:{key}:{role}");
         for verb in [&["campaign", "show", &id][..], &["campaign", "list"]] {
-            let output = run(&[verb, &["--url", &url]].concat(), &[("ENGAGE_AUTH__API_KEYS", &configured)]);
+            let output = run(
+                &[verb, &["--url", &url]].concat(),
+                &[("ENGAGE_AUTH__API_KEYS", &configured), ("ENGAGE_HTTP__LISTEN", &common().address())],
+            );
             assert!(output.code == 0 && output.stdout.contains(&id), "{role}: {}{}", output.stdout, output.stderr);
         }
     }
@@ -225,4 +228,19 @@ fn help_and_version_are_printed() {
         let output = run(arguments, &[]);
         assert_eq!((output.code, output.stdout.is_empty()), (0, false), "{arguments:?}");
     }
+}
+
+#[test]
+fn local_credentials_are_not_sent_to_another_url() {
+    let other = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
+    other.set_nonblocking(true).expect("the listener can be polled");
+    let url = format!("http://{}", other.local_addr().expect("a bound address"));
+    let (keys, listen) = (format!("ops:{ADMIN_KEY}:admin"), common().address());
+    let local = [("ENGAGE_AUTH__API_KEYS", keys.as_str()), ("ENGAGE_AUTH__JWT_SECRET", SECRET), ("ENGAGE_HTTP__LISTEN", &listen)];
+    for (verb, hint) in [(&["status"][..], "--key"), (&["connect", "--user", "ann", "--device", "d1"], "--token")] {
+        let output = run(&[verb, &["--url", &url]].concat(), &local);
+        assert!(output.code == 1 && output.stderr.contains("is not the local node") && output.stderr.contains(hint), "{}", output.stderr);
+    }
+    assert!(other.accept().is_err(), "no command has connected");
+    run(&["status", "--url", &common().url().replace("127.0.0.1", "localhost")], &local).succeeds();
 }

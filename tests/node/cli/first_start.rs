@@ -18,7 +18,8 @@ async fn loopback_node_generates_secrets_that_client_commands_find() {
     let generated = std::fs::read_to_string(&secrets).expect("the secrets can be read");
 
     let data_dir = node.data_dir();
-    let environment = [("ENGAGE_NODE__DATA_DIR", data_dir.to_str().expect("a UTF-8 path"))];
+    let address = node.address();
+    let environment = [("ENGAGE_NODE__DATA_DIR", data_dir.to_str().expect("a UTF-8 path")), ("ENGAGE_HTTP__LISTEN", &address)];
     let (user, url) = (fresh("user"), node.url());
     for arguments in [
         vec!["publish", "--user", &user, "--id", "x", "--payload", "{}", "--url", &url],
