@@ -10,7 +10,7 @@ use super::{Api, ApiError, Credential, address};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct WebhookSettings {
-    /// A Slack or Teams URL is returned masked. Sending the masked form keeps the stored URL.
+    /// The path and query are returned masked. Sending the masked form keeps the stored URL.
     pub url: String,
     /// `slack` or `teams`. `None` sends signed JSON.
     #[serde(skip_serializing_if = "Option::is_none")]

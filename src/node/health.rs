@@ -177,7 +177,7 @@ impl HealthMonitor {
             count => format!("{count} webhooks"),
         };
         let hint =
-            "add the old cluster secret as a second line of cluster.secret_file, or PUT the webhook again with its secret or chat URL";
+            "add the old cluster secret as a second line of cluster.secret_file, or PUT the webhook again with its full URL and its secret";
         let detail = format!("the cluster secret does not decrypt the secret of {webhooks}, so nothing is sent; hint: {hint}");
         Some(HealthProblem::new(codes::WEBHOOK_UNDECRYPTABLE, detail))
     }

@@ -96,6 +96,7 @@ test("a webhook is created, rotated, replayed, edited and deleted", async (t) =>
   await until("the earlier outcome arrives", () => receiver.ids.includes("earlier"));
 
   await button(card, "Edit").click();
+  await expectText(dialog, "The saved URL is hidden");
   await field(page, "Campaign or message IDs").fill("nps\n tour \n\nnps");
   await button(page, "Save").click();
   await expectText(card, "Outcomes Published Only for nps and tour");
@@ -158,10 +159,10 @@ test("a new webhook does not overwrite one that a colleague just created", async
   await button(page, "New webhook").click();
   await field(page, "Name").fill("crm");
   await field(page, "URL").fill(`${url}/mine`);
-  await node.api.call("PUT", pathOf("crm"), { body: { url } });
+  await node.api.call("PUT", pathOf("crm"), { body: { url, batch: 7 } });
   await button(page, "Create").click();
   await expectText(page.getByRole("alert"), "already exists");
-  assert.equal((await node.api.call("GET", pathOf("crm"))).body.url, url);
+  assert.equal((await node.api.call("GET", pathOf("crm"))).body.batch, 7);
 });
 
 test("an edit keeps unknown outcome types, and a replay handles expired outcomes", async (t) => {

@@ -10,6 +10,7 @@ mod campaigns;
 mod cursors;
 mod formats;
 mod old_nodes;
+mod webhooks;
 
 use std::path::{Path, PathBuf};
 

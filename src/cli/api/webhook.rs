@@ -38,7 +38,7 @@ struct Named {
 
 #[derive(Debug, Args)]
 struct Put {
-    /// The receiver's URL. Use the variable to keep a Slack or Teams URL out of the process list
+    /// The receiver's URL. Use the variable to keep a secret URL out of the process list
     #[arg(long, value_name = "URL", env = "WEBHOOK_URL", hide_env_values = true, value_parser = value_parsers::secret)]
     to: Secret,
     /// Post readable chat messages instead of signed JSON

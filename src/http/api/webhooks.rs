@@ -40,7 +40,7 @@ const PARTIAL_AFTER_MAX: Millis = Millis(7 * 24 * 3_600_000);
 #[schema(as = WebhookAnswer)]
 pub(crate) struct WebhookBody {
     pub name: String,
-    /// A Slack or Teams URL is masked after its host.
+    /// Masked after its host, because the path and query can be a credential.
     pub url: String,
     /// Omitted if the webhook sends signed JSON.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -19,6 +19,9 @@ use crate::interfaces::Read as _;
 use crate::interfaces::calls::{CallError, Users};
 use crate::ledger::model::engagement::{Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, NoteName, ReaderName, ShardId, UserId};
+use crate::ledger::model::limits::Settings;
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::version::Version;
 use crate::ledger::targeting::condition::Condition;
 use crate::ledger::{Applied, Command, Reply};
 use crate::protocol::api::cursor::Cursor;
@@ -389,4 +392,38 @@ async fn undecryptable_secret_is_reported_and_recovers() {
     assert_eq!(hooks.test(&crm(), Rights::All).await.unwrap().error, Some(failure.error));
     hooks.take_cluster_secrets(&all(&["new", "old"]));
     assert_eq!(timeout(Duration::from_secs(3), receiver.take()).await.expect("delivery resumes without backoff"), ["nps"]);
+}
+
+fn set_rules(node: &FakeNode, version: Version) {
+    node.read.change(|facts| drop(facts.ledger.apply(Command::take_over(Settings { version, ..Settings::default() }), LedgerTime(1))));
+}
+
+async fn stored_note(node: &FakeNode) -> String {
+    let notes = node.read.feed_state(ShardId(0)).await.unwrap().notes;
+    String::from_utf8(notes[0].1.text.0.to_vec()).unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn stored_url_is_encrypted_at_the_switch_and_follows_the_cluster_secret() {
+    let node = node();
+    set_rules(&node, Version::OLDEST_SERVED);
+    let (hooks, mut receiver) = hooks_with(&node, node.users.clone(), &["old"]);
+    let url = spec(&[]).url;
+    hooks.put(&crm(), spec(&[]), Rights::All).await.unwrap();
+    let sending = tokio::spawn(Arc::clone(&hooks).run_maintenance());
+    sleep(Duration::from_secs(3)).await;
+    assert!(stored_note(&node).await.contains(&url), "an older node needs the plain URL");
+
+    set_rules(&node, Version::NEWEST);
+    sleep(Duration::from_secs(3)).await;
+    assert!(!stored_note(&node).await.contains("/engage"));
+    node.read.happened("a", "nps", 1);
+    assert_eq!(receiver.next().await.0.url, url);
+
+    hooks.take_cluster_secrets(&all(&["new", "old"]));
+    sleep(Duration::from_secs(3)).await;
+    sending.abort();
+    let (hooks, mut receiver) = hooks_with(&node, node.users.clone(), &["new"]);
+    tokio::spawn(async move { hooks.test(&crm(), Rights::All).await });
+    assert_eq!(receiver.next().await.0.url, url);
 }

@@ -42,6 +42,11 @@ impl Version {
         self >= Version::LATE_RECORDS
     }
 
+    /// Every node keeps a webhook's encrypted URL. An older node would drop it, and post to the masked one.
+    pub(crate) fn seals_webhook_urls(self) -> bool {
+        self >= Version::FOURTEENTH
+    }
+
     /// Without a `window`, a delivery's lifetime starts at its `not_before`.
     pub(crate) fn lifetime_starts_at_not_before(self) -> bool {
         self >= Version::FOURTEENTH

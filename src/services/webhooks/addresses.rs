@@ -75,10 +75,7 @@ impl Addresses {
             _ => return Err("must begin with https".to_owned()),
         }
         if !url.username().is_empty() || url.password().is_some() {
-            return Err(
-                "must not contain a username or password, because admins can see it; hint: verify the signature to authenticate the sender"
-                    .to_owned(),
-            );
+            return Err("must not contain a username or password; hint: verify the signature to authenticate the sender".to_owned());
         }
         address.map_or(Ok(()), |address| self.check_address(address))?;
         Ok(url)

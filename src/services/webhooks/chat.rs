@@ -18,8 +18,6 @@ const BLOCKS_MAX_BYTES: usize = 12_000;
 /// Slack's limit on the text of a section.
 const SECTION_CHARACTERS_MAX: usize = 3_000;
 const HEADING_CHARACTERS_MAX: usize = 400;
-/// Replaces the path and query of a URL, which contain the credential.
-pub(super) const MASK: &str = "/…";
 
 /// Error codes that concern the URL or its channel, whichever status they come with.
 const DEAD_URL_CAUSES: &[&str] = &[
@@ -107,11 +105,6 @@ impl Rejected {
             _ => None,
         }
     }
-}
-
-/// Returns a URL without its credential.
-pub(super) fn mask(url: &str) -> String {
-    Url::parse(url).map(|url| url.origin().ascii_serialization()).unwrap_or_default() + MASK
 }
 
 /// A message with one block per entry.

@@ -6,7 +6,8 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
 use super::answers::AnswerReader;
-use super::chat::{self, ChatFormat};
+use super::chat::ChatFormat;
+use super::mask;
 use crate::config::Secret;
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::time::Millis;
@@ -24,8 +25,11 @@ const PARTIAL_AFTER: Millis = Millis(600_000);
 /// A webhook.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hook {
-    /// Masked if the webhook has a chat format.
+    /// Masked if the webhook has a chat format or a `sealed_url`.
     pub url: String,
+    /// The full URL of a webhook that sends signed JSON. `None` if `url` is the full one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sealed_url: Option<SealedKey>,
     /// `None` sends signed JSON.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub format: Option<ChatFormat>,
@@ -76,7 +80,7 @@ pub struct Rejections {
     pub last_error: String,
 }
 
-/// An encrypted signing secret or chat URL.
+/// An encrypted signing secret or URL.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SealedKey {
     pub sealed: String,
@@ -134,6 +138,7 @@ impl Hook {
     pub(super) fn new(cursor: String, now: u64) -> Hook {
         Hook {
             url: String::new(),
+            sealed_url: None,
             format: None,
             condition: None,
             outcomes: Vec::new(),
@@ -154,7 +159,10 @@ impl Hook {
 
     pub(super) fn apply_spec(&mut self, spec: &WebhookSpec) {
         let WebhookSpec { url, format, condition, outcomes, campaigns, batch, secret: _, partial_after: _ } = spec;
-        self.url = if format.is_some() { chat::mask(url) } else { url.clone() };
+        if !mask::is_masked(url) {
+            self.url = if format.is_some() { mask::mask(url) } else { url.clone() };
+            self.sealed_url = None;
+        }
         (self.format, self.condition, self.batch) = (*format, condition.clone(), *batch);
         self.outcomes = outcomes.iter().map(|what| what.as_str().to_owned()).collect();
         self.campaigns.clone_from(campaigns);
@@ -163,6 +171,11 @@ impl Hook {
         if self.idle_time().is_none() {
             self.partial_cursor = None;
         }
+    }
+
+    /// Returns whether `url` may contain a credential in plain text.
+    pub(super) fn has_plain_credential(&self) -> bool {
+        self.format.is_none() && self.sealed_url.is_none() && mask::may_have_credential(&self.url)
     }
 
     /// Returns how long an unfinished response must be idle before it is posted, or `None` if none is posted.

@@ -11,6 +11,7 @@ mod chat;
 mod entry;
 mod gauges;
 mod hook;
+mod mask;
 mod pacer;
 mod partials;
 mod post;
@@ -42,6 +43,7 @@ use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{NoteName, ReaderName, ShardId};
 use crate::ledger::model::view::FeedState;
 use crate::ledger::outcomes::outcome::Outcome;
+use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::ledger::storage::notes::{Note, NoteReply};
 use crate::ledger::{Command, Reply};
 use crate::protocol::api::cursor::Cursor;
@@ -76,7 +78,7 @@ const TEST_WAIT_MAX: Duration = Duration::from_secs(5);
 /// The error reported while a webhook's secret cannot be decrypted.
 const UNDECRYPTABLE_SECRET: &str = "the webhook's secret is encrypted with a cluster.secret that this node does not have; \
     hint: give all nodes the same secrets, with the old one below the new one; \
-    if the old one is lost, PUT the webhook with the secret that its receiver uses, or with its full chat URL";
+    if the old one is lost, PUT the webhook with its full URL and, if it signs, the secret that its receiver uses";
 
 /// An error from a webhook operation.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -208,7 +210,7 @@ pub(crate) fn restored_note(name: &NoteName, text: &Payload, moved_by: &[u64]) -
     Some(text_of(&hook))
 }
 
-/// Returns the name and URL of each webhook in a shard that would send. A chat URL is masked.
+/// Returns the name and URL of each webhook in a shard that would send. The URL may be masked.
 pub(crate) fn destinations(shard: &FeedState) -> impl Iterator<Item = (String, String)> {
     hooks_of(shard).filter(|(_, _, hook)| !hook.is_ended).map(|(name, _, hook)| (name.as_str()[PREFIX.len()..].to_owned(), hook.url))
 }
@@ -216,7 +218,7 @@ pub(crate) fn destinations(shard: &FeedState) -> impl Iterator<Item = (String, S
 /// Returns whether a PUT keeps the stored signing keys or chat URL.
 fn keeps_secret(stored: Option<&Hook>, spec: &WebhookSpec) -> Result<bool, HookError> {
     let stored = stored.filter(|stored| stored.format == spec.format);
-    let is_masked = spec.url.ends_with(chat::MASK);
+    let is_masked = mask::is_masked(&spec.url);
     if is_masked && stored.is_none_or(|stored| stored.url != spec.url) {
         return Err(HookError::Bad { field: "url", must: "is masked; hint: a new webhook, host or format needs the full URL".to_owned() });
     }
@@ -276,6 +278,7 @@ impl Hooks {
         let sealed = self.parts.sealer.seal(name, &key);
         // Read before writing, so that a failed read cannot keep a committed secret from the caller.
         let states = states(self.parts.read.as_ref()).await?;
+        let seals_urls = self.seals_urls().await?;
         let (mut start, mut unknown_count): (Option<String>, usize) = (None, 0);
         let written = loop {
             let change = |hook: Option<Hook>| {
@@ -291,6 +294,9 @@ impl Hooks {
                 hook.apply_spec(&spec);
                 if !keeps_secret {
                     hook.secrets = vec![sealed.clone()];
+                }
+                if seals_urls {
+                    self.seal_url(name, &mut hook);
                 }
                 Ok(Some(hook))
             };
@@ -308,13 +314,46 @@ impl Hooks {
         Ok((status_of(name, written, &states), has_new_secret.then(|| secret::encode(&key))))
     }
 
+    /// Returns whether the cluster has switched to the formats in which every node knows [`Hook::sealed_url`].
+    async fn seals_urls(&self) -> Result<bool, ReadError> {
+        match self.parts.read.targeting(WEBHOOK_SHARD, &TargetingQuery::RuleVersion).await? {
+            TargetingReply::RuleVersion(version) => Ok(version.seals_webhook_urls()),
+            _ => Err(ReadError),
+        }
+    }
+
+    /// Encrypts and masks a URL that may contain a credential.
+    fn seal_url(&self, name: &NoteName, hook: &mut Hook) {
+        if hook.has_plain_credential() {
+            hook.sealed_url = Some(self.parts.sealer.seal(name, &secret::Key::new(hook.url.clone().into_bytes())));
+            hook.url = mask::mask(&hook.url);
+        }
+    }
+
+    /// Encrypts a URL that was stored before the switch to the current formats.
+    async fn seal_stored_url(&self, name: &NoteName, hook: &Hook) {
+        // A failed read is retried at the next poll.
+        if !hook.has_plain_credential() || !self.seals_urls().await.unwrap_or(false) {
+            return;
+        }
+        let sealed = self.rewrite(name, |hook| {
+            let mut hook = hook.ok_or(HookError::NotFound)?;
+            self.seal_url(name, &mut hook);
+            Ok(Some(hook))
+        });
+        match sealed.await {
+            Ok(_) => info!(hook = name.as_str(), "webhook URL encrypted"),
+            Err(error) => warn!(hook = name.as_str(), %error, "failed to encrypt webhook URL"),
+        }
+    }
+
     /// Checks that the caller may use these settings, and that the cluster supports them.
     async fn check(&self, spec: &WebhookSpec, rights: Rights) -> Result<(), HookError> {
         if rights.is_chat_only() {
             let must = "must be `slack` or `teams` for an editor".to_owned();
             let format = spec.format.ok_or(HookError::Forbidden { field: "format", must })?;
             // A masked URL is never stored as a destination. `keeps_secret` checks it.
-            if !spec.url.ends_with(chat::MASK) && !format.allows_editor(&spec.url, self.parts.post.listener()) {
+            if !mask::is_masked(&spec.url) && !format.allows_editor(&spec.url, self.parts.post.listener()) {
                 let must = format!("must be an HTTPS URL on one of these hosts for an editor: {}", format.hosts().join(", "));
                 return Err(HookError::Forbidden { field: "url", must });
             }
@@ -416,14 +455,27 @@ impl Hooks {
         self.parts.post.post(outgoing).await
     }
 
-    /// Signs a message, or decrypts its chat URL. Returns `None` if no secret can be decrypted.
+    /// Addresses a message, and signs it unless it is for a chat. Returns `None` unless [`Hooks::can_decrypt`].
     fn outgoing(&self, name: &NoteName, hook: &Hook, id: &str, body: String) -> Option<Outgoing> {
-        let (keys, seconds) = (self.keys(name, hook), clock::cluster_ms() / 1_000);
-        let (url, signature) = match (hook.format, keys.first()?) {
-            (Some(_), url) => (String::from_utf8_lossy(url).into_owned(), String::new()),
-            (None, _) => (hook.url.clone(), secret::signature(&keys, id, seconds, &body)),
+        let keys = Some(self.keys(name, hook)).filter(|keys| !keys.is_empty())?;
+        let seconds = clock::cluster_ms() / 1_000;
+        let signature = if hook.format.is_some() { String::new() } else { secret::signature(&keys, id, seconds, &body) };
+        Some(Outgoing { url: self.full_url(name, hook)?, id: id.to_owned(), seconds, signature, body: body.into() })
+    }
+
+    /// Returns the unmasked URL, or `None` if this node cannot decrypt it.
+    fn full_url(&self, name: &NoteName, hook: &Hook) -> Option<String> {
+        let url = match (hook.format, &hook.sealed_url) {
+            (Some(_), _) => self.keys(name, hook).into_iter().next()?,
+            (None, Some(sealed)) => self.parts.sealer.open(name, sealed)?,
+            (None, None) => return Some(hook.url.clone()),
         };
-        Some(Outgoing { url, id: id.to_owned(), seconds, signature, body: body.into() })
+        Some(String::from_utf8_lossy(&url).into_owned())
+    }
+
+    /// Returns whether this node can decrypt the URL and one of the secrets.
+    fn can_decrypt(&self, name: &NoteName, hook: &Hook) -> bool {
+        !self.keys(name, hook).is_empty() && self.full_url(name, hook).is_some()
     }
 
     /// Returns the active secrets that this node can decrypt.
@@ -482,15 +534,15 @@ impl Hooks {
         self.changed.notify_one();
     }
 
-    /// Re-encrypts any of a webhook's secrets that are not encrypted with the current cluster secrets.
+    /// Re-encrypts a webhook's secrets and URL unless they are encrypted with the current cluster secrets.
     async fn reseal(&self, name: &NoteName, hook: &Hook) {
         let sealer = &self.parts.sealer;
-        if hook.secrets.iter().all(|key| sealer.reseal(name, key).is_none()) {
+        if hook.secrets.iter().chain(&hook.sealed_url).all(|key| sealer.reseal(name, key).is_none()) {
             return;
         }
         let sealed = self.rewrite(name, |hook| {
             let mut hook = hook.ok_or(HookError::NotFound)?;
-            for key in &mut hook.secrets {
+            for key in hook.secrets.iter_mut().chain(&mut hook.sealed_url) {
                 if let Some(resealed) = sealer.reseal(name, key) {
                     *key = resealed;
                 }
@@ -523,11 +575,12 @@ impl Hooks {
             readers.check(self.parts.read.as_ref()).await;
             let all: Vec<(&NoteName, u64, Hook)> = hooks_of(&home).collect();
             state_gauges.update(&all);
-            let undecryptable = all.iter().filter(|(name, _, hook)| self.keys(name, hook).is_empty());
+            let undecryptable = all.iter().filter(|(name, _, hook)| !self.can_decrypt(name, hook));
             self.undecryptable.send_replace(undecryptable.map(|(name, ..)| name.as_str()[PREFIX.len()..].to_owned()).collect());
             // Include ended webhooks: a later PUT resumes them with their existing secret.
             for (name, _, hook) in &all {
                 self.reseal(name, hook).await;
+                self.seal_stored_url(name, hook).await;
             }
             let sending = all.into_iter().filter(|(_, _, hook)| !hook.is_ended);
             let hooks: BTreeMap<&NoteName, (u64, Hook)> = sending.map(|(name, revision, hook)| (name, (revision, hook))).collect();
@@ -535,9 +588,9 @@ impl Hooks {
                 .retain(|name, running| !running.task.is_finished() && hooks.get(name).is_some_and(|(_, hook)| running.is_current(hook)));
             for (name, (revision, hook)) in hooks {
                 if !running.contains_key(name) {
-                    let (edition, secrets) = (hook.edition, hook.secrets.clone());
+                    let (edition, secrets, sealed_url) = (hook.edition, hook.secrets.clone(), hook.sealed_url.clone());
                     let task = runtime::spawn_here(send::run(Arc::clone(&self), name.clone(), revision, hook));
-                    running.insert(name.clone(), SenderTask { edition, secrets, task });
+                    running.insert(name.clone(), SenderTask { edition, secrets, sealed_url, task });
                 }
             }
         }
@@ -548,13 +601,14 @@ impl Hooks {
 struct SenderTask {
     edition: u64,
     secrets: Vec<hook::SealedKey>,
+    sealed_url: Option<hook::SealedKey>,
     task: JoinHandle<()>,
 }
 
 impl SenderTask {
-    /// Returns whether the edition and secrets are unchanged since the sender started.
+    /// Returns whether the edition and the encrypted values are unchanged since the sender started.
     fn is_current(&self, hook: &Hook) -> bool {
-        hook.edition == self.edition && hook.secrets == self.secrets
+        hook.edition == self.edition && hook.secrets == self.secrets && hook.sealed_url == self.sealed_url
     }
 }
 

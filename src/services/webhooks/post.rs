@@ -23,7 +23,7 @@ const RESPONSE_MAX_BYTES: usize = 4_096;
 /// Maximum length of an error code.
 const CAUSE_MAX_BYTES: usize = 64;
 
-/// A message. Never log it, because a chat URL is a credential.
+/// A message. Never log it, because its URL can be a credential.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outgoing {
     pub url: String,

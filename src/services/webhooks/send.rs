@@ -362,7 +362,7 @@ impl Sender {
             return false;
         }
         let can_sign = async {
-            while self.hooks.keys(&self.name, &self.hook).is_empty() {
+            while !self.hooks.can_decrypt(&self.name, &self.hook) {
                 tokio::time::sleep(POLL_INTERVAL).await;
             }
         };

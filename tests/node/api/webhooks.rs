@@ -8,8 +8,9 @@ use crate::nodes::common;
 use crate::support::api::{Api, engagement};
 use crate::support::host::Host;
 use crate::support::member::Member;
-use crate::support::node::{Node, Settings};
+use crate::support::node::{ADMIN_KEY, Node, Settings};
 use crate::support::received::Received;
+use crate::support::runner::run;
 use crate::support::{fresh, wait};
 
 /// A mock webhook receiver. It responds with each of `statuses` in turn, and then with 204.
@@ -90,6 +91,38 @@ async fn ended_webhook_keeps_its_secret_across_cluster_secret_rotation() {
     let empty = json!({});
     let (result, _) = tokio::join!(api.post("/v1/webhooks/crm/test", &empty), receiver.next());
     assert_eq!(result.ok(200)["delivered"], true);
+}
+
+#[tokio::test]
+async fn url_is_hidden_and_survives_a_round_trip() {
+    const CREDENTIAL: &str = "Zq7xW2mKv9Lr4TbN";
+    let node = Node::start(Settings::new());
+    let (api, path) = (Api::admin(&node), "/v1/webhooks/crm");
+    let receiver = Receiver::with_statuses(&[]).await;
+    let put = async |url: &str| api.send(api.request(Method::PUT, path).json(&json!({"url": url}))).await;
+    let masked = receiver.url().replace("/engage", "/…");
+    assert_eq!(put(&format!("{}/{CREDENTIAL}?key={CREDENTIAL}", receiver.url())).await.ok(200)["url"], masked);
+    assert_eq!(api.get(path).await.ok(200)["url"], masked);
+    put(&masked).await.ok(200);
+    put(&format!("{masked}/v2")).await.problem(400, "bad_request");
+
+    let receive = async {
+        let (socket, _) = wait::within("a webhook request", receiver.listener.accept()).await.expect("a connection");
+        let mut received = Received::read(socket).await;
+        received.respond(204).await;
+        received.head
+    };
+    let empty = json!({});
+    let (_, head) = tokio::join!(api.post("/v1/webhooks/crm/test", &empty), receive);
+    assert!(head.starts_with(&format!("POST /engage/{CREDENTIAL}?key={CREDENTIAL} ")) && head.contains("webhook-signature"), "{head}");
+
+    let folder = tempfile::tempdir().expect("a temporary directory");
+    let file = folder.path().join("backup.engage");
+    run(&["backup", file.to_str().expect("a UTF-8 path"), "--url", &node.url(), "--key", ADMIN_KEY], &[]).succeeds();
+    let backup = String::from_utf8_lossy(&std::fs::read(&file).expect("the backup can be read")).into_owned();
+    for text in [backup, api.get("/v1/webhooks").await.text, api.get("/v1/audit").await.text, node.log()] {
+        assert!(!text.contains(CREDENTIAL));
+    }
 }
 
 #[tokio::test]

@@ -442,7 +442,7 @@ pub(crate) struct ReplayFrom {
 #[serde(deny_unknown_fields)]
 pub(crate) struct Webhook {
     /// Must use HTTPS. HTTP is allowed only for loopback addresses, and only if the node itself listens on loopback.
-    /// To keep a Slack or Teams URL, send its masked form.
+    /// To keep the stored URL, send its masked form.
     #[schema(max_length = 2048, examples("https://app.example/hooks/engage"))]
     url: String,
     /// Outcome types to send. Defaults to all.

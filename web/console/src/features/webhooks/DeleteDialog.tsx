@@ -31,7 +31,7 @@ export function DeleteDialog({ target, onDeleted, onClose }: DeleteDialogProps):
     >
       <p>
         {isWebhook
-          ? `No more outcomes will be sent to ${target.url}. The webhook's ${target.format ? "URL" : "secret"} and position are deleted.`
+          ? `No more outcomes will be sent to ${target.url}. The webhook's ${target.format ? "URL" : "URL, secret"} and position are deleted.`
           : "The reader's position is deleted, and outcomes are no longer retained for it."}
       </p>
       {target.behind > 0 && <p>It still has a backlog of {plural(target.behind, "outcome")}.</p>}

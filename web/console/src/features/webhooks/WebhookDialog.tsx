@@ -76,7 +76,7 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
       />
       <TextField
         label="URL"
-        hint={format && urlHint(format, webhook)}
+        hint={urlHint(format, webhook)}
         type="url"
         required
         placeholder="https://"

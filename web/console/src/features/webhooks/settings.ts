@@ -7,8 +7,12 @@ import type { Webhook } from "./queries";
 export const CHAT_SERVICES = { slack: "Slack", teams: "Microsoft Teams" };
 export type ChatFormat = keyof typeof CHAT_SERVICES;
 
-export function urlHint(format: ChatFormat, stored?: Webhook): string {
-  if (stored?.format === format) return "The saved URL is hidden. Leave it unchanged, or paste a new one.";
+/** An empty `format` means signed JSON. */
+export function urlHint(format: ChatFormat | "", stored?: Webhook): string | undefined {
+  if (stored?.url.endsWith("/…") && (stored.format ?? "") === format) {
+    return "The saved URL is hidden. Leave it unchanged, or paste a new one.";
+  }
+  if (!format) return undefined;
   return format === "slack"
     ? "In your Slack app's settings, open Incoming Webhooks, add one for the channel and copy its URL."
     : "In the channel's menu, open Workflows, add one that posts webhook alerts and copy its URL.";
