@@ -41,3 +41,20 @@ async fn export_adds_columns_only_on_request() {
     assert_eq!(columns(&lines, &["topics", "name"]), json!([[["AI", "Loading"], "=Ann"]]));
     assert_eq!(survey.get("/responses?include=phone").await.problem(400, "bad_request")["field"], "include");
 }
+
+#[tokio::test]
+async fn csv_has_recorded_names_and_addresses_only_on_request() {
+    let node = dedicated(&[]);
+    let survey = Survey::start(node.address_of(), "nps").await;
+    let ann = survey.user("u1").with("email", json!("ann@example.com")).with("name", json!("Ann Lee")).with("plan", json!("gold"));
+    survey.respond(&ann.with("profile.Email", json!("lee@example.com")), 2, &json!({"nps": 9})).await;
+    for query in ["", "?limit=10", "?columns=flags", "?columns=words", "?columns=words&include=topics"] {
+        let csv = survey.csv(&format!("/responses{query}")).await;
+        assert!(csv.contains("gold") && !csv.contains("Ann Lee") && !csv.contains('@') && !csv.contains("email"), "{query}: {csv}");
+    }
+    for query in ["?include=email", "?columns=words&include=email"] {
+        let csv = survey.csv(&format!("/responses{query}")).await;
+        assert!(csv.contains("ann@example.com") && !csv.contains("Ann Lee"), "{query}: {csv}");
+    }
+    assert_eq!(survey.responses().await[0]["attributes"]["email"], "ann@example.com");
+}

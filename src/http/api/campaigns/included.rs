@@ -1,7 +1,13 @@
 //! The columns that `include` adds to an export of responses: topics, and the users' current names and addresses.
+//!
+//! A response can also have a name or an address among its recorded attributes, for example from a token's tags. A CSV
+//! file gets passed around, so it has those only if `include` lists them.
 
+use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use crate::http::api::topics;
@@ -9,6 +15,7 @@ use crate::http::problem::Problem;
 use crate::http::request::input::{self, Query};
 use crate::http::state::Api;
 use crate::interfaces::{Read, ReadError};
+use crate::ledger::model::engagement::Payload;
 use crate::ledger::responses::Response;
 use crate::ledger::responses::question_map::QuestionMap;
 use crate::services::campaigns::contacts;
@@ -31,6 +38,15 @@ impl Column {
             return Err(input::bad("include", "must list topics, name or email, separated by commas"));
         }
         Ok(Column::ALL.into_iter().filter(|column| names.contains(&column.name())).collect())
+    }
+
+    /// Returns the contact detail that an attribute holds. `profile.email` is an address, but `plan.name` names no user.
+    fn of_attribute(attribute: &str) -> Option<Column> {
+        let last_part = attribute.rsplit_once('.').map_or(attribute, |(_, last_part)| last_part);
+        if last_part.eq_ignore_ascii_case(Column::Email.name()) {
+            return Some(Column::Email);
+        }
+        attribute.eq_ignore_ascii_case(Column::Name.name()).then_some(Column::Name)
     }
 
     pub(super) fn name(self) -> &'static str {
@@ -71,6 +87,24 @@ impl Included {
     /// Returns whether the export has the users' names or addresses.
     pub(super) fn has_contacts(&self) -> bool {
         self.columns.iter().any(|column| *column != Column::Topics)
+    }
+
+    /// Returns whether a CSV may have this recorded attribute.
+    pub(super) fn allows(&self, attribute: &str) -> bool {
+        Column::of_attribute(attribute).is_none_or(|column| self.columns.contains(&column))
+    }
+
+    /// Returns a response without the recorded attributes that a CSV may not have.
+    pub(super) fn redact<'a>(&self, response: &'a Response) -> Cow<'a, Response> {
+        let json = response.record.attributes.as_ref().map_or(&b"{}"[..], |json| &json.0);
+        let mut attributes: BTreeMap<String, &RawValue> = serde_json::from_slice(json).unwrap_or_default();
+        if attributes.keys().all(|attribute| self.allows(attribute)) {
+            return Cow::Borrowed(response);
+        }
+        attributes.retain(|attribute, _| self.allows(attribute));
+        let mut redacted = response.clone();
+        redacted.record.attributes = Some(Payload(serde_json::to_vec(&attributes).expect("JSON values always serialize").into()));
+        Cow::Owned(redacted)
     }
 
     /// Returns the values of `columns` for each response.

@@ -151,7 +151,7 @@ impl Layout {
         let join = |row: Vec<Cell>, values: Vec<Value>| row.into_iter().chain(values.into_iter().map(cell));
         Ok(match self {
             Layout::Lines => json::lines(rows.map(|(response, values)| ResponseLine::from(response).with(&included.columns, values))),
-            Layout::Fields(fields) => table::encode(rows.map(|(response, values)| join(fields.row(response), values))),
+            Layout::Fields(fields) => table::encode(rows.map(|(response, values)| join(fields.row(&included.redact(response)), values))),
             Layout::Words(sheet) => table::encode(rows.map(|(response, values)| join(sheet.row(response), values))),
         })
     }
@@ -182,7 +182,7 @@ pub(crate) fn empty_object() -> Box<RawValue> {
         ("after" = Option<String>, Query, description = "The `Engage-Cursor` of the previous page. Requires `limit`.", max_length = 64),
         ("changed_since" = Option<i64>, Query, description = "Include only responses that changed in any way at this time or later, in milliseconds since the Unix epoch. Removed responses are not reported.", minimum = 0, maximum = 9_007_199_254_740_991_i64),
         ("columns" = Option<String>, Query, description = "`flags` appends `late` and `duplicate` to the CSV, which otherwise omits duplicates. `words` returns a CSV for spreadsheets, with titles, labels and readable times.", pattern = "^(flags|words)$"),
-        ("include" = Option<String>, Query, description = "Appends any of `topics`, `name` and `email`, separated by commas. The last two are the user's current attributes, and give even a first page an audit entry. `columns=words` then omits the headings of grids, and has no column for topics while the team has none.", pattern = "^(topics|name|email)(,(topics|name|email))*$"),
+        ("include" = Option<String>, Query, description = "Appends any of `topics`, `name` and `email`, separated by commas. The last two are the user's current attributes, and give even a first page an audit entry. A CSV has the recorded attributes `name` and `email` only if they are listed. `columns=words` then omits the headings of grids, and has no column for topics while the team has none.", pattern = "^(topics|name|email)(,(topics|name|email))*$"),
     ),
     responses(
         (status = 200, description = "The responses, in the format selected by `Accept`.", content((ResponseLine = "application/x-ndjson"), (schemas::ResponseTable = "text/csv")),
@@ -214,7 +214,8 @@ pub(crate) async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, r
     if included.has_contacts() {
         audit::set_action(&request, "campaign.export");
     }
-    let columns_for = |attributes: Vec<String>| {
+    let columns_for = |mut attributes: Vec<String>| {
+        attributes.retain(|attribute| included.allows(attribute));
         let questions = QuestionColumns { has_page, ..QuestionColumns::new(&campaign.spec().engagement.payload, all.map.clone()) };
         if layout == Some("words") {
             let sheet = Spreadsheet::new(questions, attributes, campaign.spec(), &revisions);
