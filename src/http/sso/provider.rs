@@ -26,6 +26,7 @@ use crate::util::clock;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const RESPONSE_MAX_BYTES: usize = 1 << 20;
 const GOOGLE: &str = "https://accounts.google.com";
+const GMAIL_SUFFIXES: [&str; 2] = ["@gmail.com", "@googlemail.com"];
 const REQUIRED_SCOPES: [&str; 2] = ["openid", "email"];
 
 type Tokens = StandardTokenResponse<IdTokenField, BasicTokenType>;
@@ -58,6 +59,10 @@ pub(super) enum ProviderError {
     Subject,
     #[error("the account does not belong to the domain in auth.oidc.hosted_domain")]
     Domain,
+    #[error(
+        "the Google account is a private one, which does not prove who owns its address; hint: use a Google Workspace or Gmail account"
+    )]
+    PrivateAccount,
 }
 
 /// The provider's discovery document.
@@ -151,9 +156,7 @@ impl Provider {
         let keys = Verifier::from_jwks(&jwks.to_string()).map_err(signature_error)?;
         let claims = keys.verify_signature(tokens.extra_fields().id_token.expose(), clock::cluster_ms()).map_err(signature_error)?;
         self.check_claims(&claims, &metadata.issuer, &login.nonce)?;
-        if self.hosted_domain.as_ref().is_some_and(|domain| !claims["hd"].as_str().is_some_and(|own| own.eq_ignore_ascii_case(domain))) {
-            return Err(ProviderError::Domain);
-        }
+        check_domain(&claims, &self.issuer, self.hosted_domain.as_deref())?;
         let mut account = Account::from_claims(&claims, &self.groups_claim).ok_or(ProviderError::Claim("sub"))?;
 
         if let Some(url) = metadata.userinfo_endpoint.filter(|_| account.verified_email.is_none() || account.groups.is_none()) {
@@ -225,6 +228,22 @@ impl Provider {
     }
 }
 
+/// Applies `auth.oidc.hosted_domain`, and rejects Google accounts whose address Google does not manage.
+///
+/// A private Google account can be created for any address. It stays verified after its creator has lost the mailbox.
+/// Only the accounts of an organisation have `hd`.
+fn check_domain(claims: &Value, issuer: &str, hosted_domain: Option<&str>) -> Result<(), ProviderError> {
+    let own_domain = claims["hd"].as_str().unwrap_or_default();
+    if hosted_domain.is_some_and(|domain| !own_domain.eq_ignore_ascii_case(domain)) {
+        return Err(ProviderError::Domain);
+    }
+    let email = claims["email"].as_str().unwrap_or_default().to_ascii_lowercase();
+    if issuer == GOOGLE && own_domain.is_empty() && !GMAIL_SUFFIXES.iter().any(|suffix| email.ends_with(suffix)) {
+        return Err(ProviderError::PrivateAccount);
+    }
+    Ok(())
+}
+
 fn http_client() -> Client {
     // This fails harmlessly if the same provider is already installed.
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
@@ -247,4 +266,24 @@ fn signature_error(error: impl Error) -> ProviderError {
 
 fn causes(error: &dyn Error) -> String {
     std::iter::successors(Some(error), |&error| error.source()).map(ToString::to_string).collect::<Vec<_>>().join(": ")
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn google_account_needs_an_address_that_google_manages() {
+        let private = json!({"email": "ann@example.com", "email_verified": true});
+        let workspace = json!({"email": "ann@example.com", "hd": "example.com"});
+        let gmail = json!({"email": "Ann@Gmail.com"});
+        assert!(matches!(check_domain(&private, GOOGLE, None), Err(ProviderError::PrivateAccount)));
+        assert!(matches!(check_domain(&json!({"email": "ann@notgmail.com"}), GOOGLE, None), Err(ProviderError::PrivateAccount)));
+        assert!(check_domain(&workspace, GOOGLE, None).is_ok() && check_domain(&gmail, GOOGLE, None).is_ok());
+        assert!(check_domain(&private, "https://idp.example", None).is_ok());
+        assert!(check_domain(&workspace, GOOGLE, Some("Example.com")).is_ok());
+        assert!(matches!(check_domain(&gmail, GOOGLE, Some("example.com")), Err(ProviderError::Domain)));
+    }
 }

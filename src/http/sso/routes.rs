@@ -216,7 +216,7 @@ impl LoginError {
         match self {
             LoginError::State => "expired",
             LoginError::Denied(_) => "denied",
-            LoginError::NoRole { .. } | LoginError::Provider(ProviderError::Domain) => "no_role",
+            LoginError::NoRole { .. } | LoginError::Provider(ProviderError::Domain | ProviderError::PrivateAccount) => "no_role",
             LoginError::TooManyGroups(_) => "too_many_groups",
             LoginError::Busy | LoginError::Userinfo(..) | LoginError::Provider(_) => "failed",
         }
