@@ -30,6 +30,7 @@ use super::problem::Problem;
 use super::sso::Sso;
 use super::sso::key_sessions::KeySessions;
 use super::sso::login_link::LoginLink;
+use super::sso::logouts::Logouts;
 use crate::runtime::admission::overload::Overload;
 
 /// Longest chain of merged IDs to follow.
@@ -64,6 +65,7 @@ pub struct Api {
     /// `None` unless `auth.oidc` is configured.
     pub(crate) sso: Option<Arc<Sso>>,
     pub(crate) key_sessions: Option<KeySessions>,
+    pub(crate) logouts: Arc<Logouts>,
     pub(crate) login_link: LoginLink,
     /// `http.manual_url`.
     pub(crate) manual_url: Option<String>,
@@ -99,6 +101,7 @@ impl Api {
             keys: parts.keys,
             sso: None,
             key_sessions: None,
+            logouts: Arc::default(),
             login_link: LoginLink::default(),
             manual_url: None,
             public_url: None,

@@ -181,7 +181,7 @@ impl NodeCore {
             credential_problems.subscribe(),
         );
         let (recorded, rejection) = watch::channel(None);
-        let (sso, read) = (api.sso.clone(), Arc::clone(&api.read));
+        let (sso, logouts, read) = (api.sso.clone(), Arc::clone(&api.logouts), Arc::clone(&api.read));
         NodeCore {
             webhook_task: runtime.background.spawn(Arc::clone(&hooks).run_maintenance()),
             background_tasks: [
@@ -191,9 +191,12 @@ impl NodeCore {
                 runtime.background.spawn(Arc::clone(&merges).run_maintenance()),
                 runtime.background.spawn(monitor.run()),
                 runtime.background.spawn(async move {
-                    if let Some(sso) = sso {
-                        sso.sign_outs.poll(read.as_ref()).await;
-                    }
+                    let sign_outs = async {
+                        if let Some(sso) = sso {
+                            sso.sign_outs.poll(read.as_ref()).await;
+                        }
+                    };
+                    futures_util::future::join(sign_outs, logouts.poll(read.as_ref())).await;
                 }),
                 runtime.background.spawn(RejectionFile::of(config, shards.identity()).record(clustered.links.rejection(), recorded)),
             ],

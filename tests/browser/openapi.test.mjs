@@ -503,6 +503,10 @@ test("topics match their description, and share the limit on webhooks", async (t
     await askOf(own, "PUT /v1/webhooks/{name}", { name: `hook-${index}`, body: { url } }, 200);
   }
   await askOf(own, put, GOOD[put], 409);
+  const login = await askOf(own, "POST /session", { query: `?console_url=${own.url}` }, 204);
+  const cookie = login.headers.get("set-cookie").split(";")[0];
+  const logout = await askOf(own, "DELETE /sso", { key: null, headers: { authorization: "Session", cookie } }, 503);
+  assert.match(logout.headers.get("set-cookie"), /Max-Age=0/);
 });
 
 test("links, visitors and the survey page match their descriptions", async (t) => {

@@ -18,6 +18,7 @@ pub mod received;
 pub mod requests;
 pub mod runner;
 pub mod host;
+pub mod session;
 pub mod stream;
 pub mod survey;
 pub mod token;

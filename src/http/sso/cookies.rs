@@ -13,8 +13,9 @@ use hmac::{Hmac, KeyInit as _, Mac};
 use reqwest::Url;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use sha2::Sha256;
+use sha2::{Digest as _, Sha256};
 
+use super::logouts::Session;
 use crate::config::Secret;
 use crate::util::clock;
 
@@ -24,11 +25,27 @@ pub(super) const SESSION: &str = "engage_session";
 
 /// Separates the signing keys from other uses of the cluster secret.
 const KEY_LABEL: &str = "engage sso cookie v1\0";
+const ID_BYTES: usize = 12;
 
 #[derive(Serialize, Deserialize)]
 struct Payload<T> {
     expires_at_ms: u64,
     value: T,
+}
+
+/// A cookie whose signature is valid.
+pub(super) struct Verified<T> {
+    pub(super) value: T,
+    /// A hash of the signed text.
+    id: String,
+    pub(super) expires_at_ms: u64,
+}
+
+impl<T> Verified<T> {
+    /// Returns the session that this cookie holds.
+    pub(super) fn session(&self, started_at_ms: u64) -> Session {
+        Session { id: self.id.clone(), started_at_ms, expires_at_ms: self.expires_at_ms }
+    }
 }
 
 /// Signs with the first cluster secret, and verifies with any of them.
@@ -60,8 +77,8 @@ impl Signer {
         cookie.to_string()
     }
 
-    /// Returns the value of the first valid cookie with this name.
-    pub(super) fn read<T: DeserializeOwned>(&self, name: &str, headers: &HeaderMap) -> Option<T> {
+    /// Returns the first valid cookie with this name.
+    pub(super) fn read<T: DeserializeOwned>(&self, name: &str, headers: &HeaderMap) -> Option<Verified<T>> {
         // Cookies of other apps on the same host can contain any bytes.
         let cookies = headers.get_all(COOKIE).flat_map(|header| Cookie::split_parse(String::from_utf8_lossy(header.as_bytes())));
         cookies.flatten().filter(|cookie| cookie.name() == name).find_map(|cookie| self.verify(name, cookie.value()))
@@ -73,14 +90,15 @@ impl Signer {
         self.keys.iter().map(move |key| URL_SAFE_NO_PAD.encode(hmac_of(key, &["fingerprint\0", &digest]).finalize().into_bytes()))
     }
 
-    fn verify<T: DeserializeOwned>(&self, name: &str, text: &str) -> Option<T> {
+    fn verify<T: DeserializeOwned>(&self, name: &str, text: &str) -> Option<Verified<T>> {
         let (payload, tag) = text.split_once('.')?;
         let tag = URL_SAFE_NO_PAD.decode(tag).ok()?;
         if !self.keys.iter().any(|key| hmac_of(key, &[name, "=", payload]).verify_slice(&tag).is_ok()) {
             return None;
         }
-        let payload: Payload<T> = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(payload).ok()?).ok()?;
-        (clock::cluster_ms() < payload.expires_at_ms).then_some(payload.value)
+        let id = URL_SAFE_NO_PAD.encode(&Sha256::digest(payload)[..ID_BYTES]);
+        let Payload { expires_at_ms, value } = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(payload).ok()?).ok()?;
+        (clock::cluster_ms() < expires_at_ms).then_some(Verified { value, id, expires_at_ms })
     }
 }
 

@@ -12,7 +12,8 @@ use data_encoding::HEXLOWER;
 use reqwest::Url;
 use sha2::{Digest as _, Sha256};
 
-use super::cookies::{self, Signer};
+use super::cookies::{self, Signer, Verified};
+use super::logouts::Session;
 use crate::config::{Config, Secret, is_secure_url};
 use crate::http::middleware::auth::{ApiKeys, Caller, bearer};
 use crate::http::problem::Problem;
@@ -21,7 +22,14 @@ use crate::http::state::Api;
 use crate::protocol::code::Code;
 use crate::util::clock;
 
-const SESSION_LENGTH: Duration = Duration::from_secs(8 * 3_600);
+const SESSION_LENGTH_MS: u64 = 8 * 3_600_000;
+
+/// A session for an API key.
+pub(super) struct KeySession {
+    pub(super) session: Session,
+    /// `None` if the key was removed or replaced.
+    pub(super) caller: Option<Caller>,
+}
 
 /// Creates and verifies the cookies of one cluster.
 pub(crate) struct KeySessions {
@@ -43,10 +51,12 @@ impl KeySessions {
         self.signer.store(Arc::new(signer(cluster_secrets)));
     }
 
-    pub(super) fn find_caller(&self, keys: &ApiKeys, headers: &HeaderMap) -> Option<Caller> {
+    /// Returns the session in the request's cookie, whether or not it has logged out.
+    pub(super) fn find(&self, keys: &ApiKeys, headers: &HeaderMap) -> Option<KeySession> {
         let signer = self.signer.load();
-        let fingerprint: String = signer.read(&self.cookie, headers)?;
-        keys.find_by_digest(|digest| signer.fingerprints(digest).any(|known| known == fingerprint))
+        let cookie: Verified<String> = signer.read(&self.cookie, headers)?;
+        let caller = keys.find_by_digest(|digest| signer.fingerprints(digest).any(|known| known == cookie.value));
+        Some(KeySession { session: cookie.session(cookie.expires_at_ms.saturating_sub(SESSION_LENGTH_MS)), caller })
     }
 
     /// Returns the `Set-Cookie` value that ends a session.
@@ -86,6 +96,6 @@ pub(crate) async fn create(api: web::Data<Api>, request: HttpRequest) -> Result<
     let url = url.ok_or_else(|| input::bad("console_url", "must use HTTPS, or HTTP on loopback"))?;
     let sessions = api.key_sessions.as_ref().ok_or_else(|| Problem::new(Code::Internal, "the node has no cluster secret"))?;
     let signer = sessions.signer.load();
-    let cookie = signer.write(&sessions.cookie, &signer.fingerprints(&digest).next(), SESSION_LENGTH, &url);
+    let cookie = signer.write(&sessions.cookie, &signer.fingerprints(&digest).next(), Duration::from_millis(SESSION_LENGTH_MS), &url);
     Ok(HttpResponse::NoContent().insert_header((SET_COOKIE, cookie)).finish())
 }

@@ -1,12 +1,13 @@
 //! Single sign-on for the console, with OpenID Connect. See `docs/operating/single-sign-on.md`.
 //!
-//! A node stores nothing about a login or a session. Both are signed cookies, so any node can serve any step. Start
-//! with [`routes`]. [`sign_outs`] lists the sessions that an admin has ended. [`key_sessions`] gives an API key
-//! the same kind of cookie.
+//! A node stores nothing about a login or an open session. Both are signed cookies, so any node can serve any step. Start
+//! with [`routes`]. [`logouts`] lists the sessions that have logged out, and [`sign_outs`] those that an admin has ended.
+//! [`key_sessions`] gives an API key the same kind of cookie.
 
 mod cookies;
 pub(crate) mod key_sessions;
 pub(crate) mod login_link;
+pub(crate) mod logouts;
 mod person;
 mod provider;
 pub(crate) mod routes;
@@ -18,7 +19,9 @@ use std::time::Duration;
 use actix_web::http::header::{AUTHORIZATION, HeaderMap};
 use arc_swap::ArcSwap;
 
-use self::cookies::Signer;
+use self::cookies::{Signer, Verified};
+use self::key_sessions::KeySession;
+use self::logouts::Session;
 use self::person::Person;
 use self::provider::Provider;
 use self::sign_outs::SignOuts;
@@ -28,6 +31,7 @@ use super::problem::Problem;
 use super::state::Api;
 use crate::config::{Config, OidcRoles, Secret};
 use crate::edge::rate::{Bucket, Rate};
+use crate::interfaces::ReadError;
 use crate::util::clock;
 
 /// Limits the requests that unauthenticated callers can cause at the provider.
@@ -67,11 +71,20 @@ impl Sso {
         self.provider.client_secret.store(Arc::new(client_secret));
     }
 
-    fn find_caller(&self, headers: &HeaderMap) -> Option<Caller> {
-        let person: Person =
-            self.signer.load().read(cookies::SESSION, headers).filter(|person: &Person| !person.is_signed_out(&self.sign_outs))?;
+    fn read_cookie(&self, headers: &HeaderMap) -> Option<Verified<Person>> {
+        self.signer.load().read(cookies::SESSION, headers)
+    }
+
+    async fn find_caller(&self, api: &Api, headers: &HeaderMap) -> Result<Option<Caller>, ReadError> {
+        let Some(cookie) = self.read_cookie(headers) else { return Ok(None) };
+        let session = cookie.session(cookie.value.started_at_ms);
+        let person = cookie.value;
+        self.sign_outs.ensure_loaded(api.read.as_ref()).await?;
+        if person.is_signed_out(&self.sign_outs) || api.logouts.contains(api.read.as_ref(), &session).await? {
+            return Ok(None);
+        }
         // All sessions share one publish rate limit, far from the indexes of the keys.
-        Some(Caller { role: person.role(&self.roles)?, name: person.name, key_index: usize::MAX })
+        Ok(person.role(&self.roles).map(|role| Caller { role, name: person.name, key_index: usize::MAX }))
     }
 }
 
@@ -82,12 +95,27 @@ fn cluster_secrets(config: &Config) -> Vec<Secret> {
 
 /// Identifies the caller from either session cookie.
 pub(crate) async fn caller(api: &Api, headers: &HeaderMap) -> Result<Caller, Problem> {
-    let mut caller = api.key_sessions.as_ref().and_then(|sessions| sessions.find_caller(&api.keys, headers));
-    if let Some(sso) = api.sso.as_ref().filter(|_| caller.is_none()) {
-        sso.sign_outs.ensure_loaded(api.read.as_ref()).await?;
-        caller = sso.find_caller(headers);
+    if let Some(KeySession { session, caller: Some(caller) }) = key_session(api, headers)
+        && !api.logouts.contains(api.read.as_ref(), &session).await?
+    {
+        return Ok(caller);
     }
+    let caller = match &api.sso {
+        Some(sso) => sso.find_caller(api, headers).await?,
+        None => None,
+    };
     caller.ok_or_else(|| unauthorized("the session has ended; hint: log in again"))
+}
+
+fn key_session(api: &Api, headers: &HeaderMap) -> Option<KeySession> {
+    api.key_sessions.as_ref()?.find(&api.keys, headers)
+}
+
+/// Returns the sessions of both cookies, even if they give no access at the moment.
+fn sessions(api: &Api, headers: &HeaderMap) -> Vec<Session> {
+    let of_key = key_session(api, headers).map(|found| found.session);
+    let of_person = api.sso.as_ref().and_then(|sso| sso.read_cookie(headers)).map(|cookie| cookie.session(cookie.value.started_at_ms));
+    of_key.into_iter().chain(of_person).collect()
 }
 
 /// Whether a request may use or change the cookies.

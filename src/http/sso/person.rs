@@ -92,7 +92,7 @@ pub(super) struct Person {
     claimed_email: Option<String>,
     /// 0 in a session of version 0.3.0.
     #[serde(default)]
-    started_at_ms: u64,
+    pub(super) started_at_ms: u64,
 }
 
 impl Person {

@@ -6,9 +6,9 @@
 use std::sync::PoisonError;
 use std::time::Duration;
 
-use actix_web::http::header::{CACHE_CONTROL, LOCATION, SET_COOKIE};
+use actix_web::http::header::{CACHE_CONTROL, HeaderValue, LOCATION, SET_COOKIE};
 use actix_web::middleware::DefaultHeaders;
-use actix_web::{HttpRequest, HttpResponse, web};
+use actix_web::{HttpRequest, HttpResponse, ResponseError as _, web};
 use metrics::counter;
 use reqwest::Url;
 use serde::Serialize;
@@ -19,7 +19,7 @@ use utoipa::ToSchema;
 use super::key_sessions::{self, KeySessions};
 use super::person::Person;
 use super::provider::{AccountChoice, Login, ProviderError};
-use super::{Sso, cookies, is_from_console};
+use super::{Sso, cookies, is_from_console, logouts};
 use crate::config::is_secure_url;
 use crate::edge::rate::Verdict;
 use crate::http::problem::{self, Problem};
@@ -60,9 +60,7 @@ pub(crate) struct SsoStatus {
 )]
 pub(crate) async fn status(api: web::Data<Api>, request: HttpRequest) -> HttpResponse {
     let headers = request.headers();
-    let has_key_session = || api.key_sessions.as_ref().is_some_and(|sessions| sessions.find_caller(&api.keys, headers).is_some());
-    let logged_in =
-        is_from_console(headers) && (has_key_session() || api.sso.as_ref().is_some_and(|sso| sso.find_caller(headers).is_some()));
+    let logged_in = is_from_console(headers) && super::caller(&api, headers).await.is_ok();
     HttpResponse::Ok().json(SsoStatus { enabled: api.sso.is_some(), logged_in })
 }
 
@@ -140,7 +138,7 @@ pub(crate) async fn callback(api: web::Data<Api>, request: HttpRequest) -> HttpR
 async fn create_session(sso: &Sso, request: &HttpRequest) -> Result<String, LoginError> {
     let query = Query::read_some(request, &["state", "code", "iss", "error", "error_description"]).map_err(|_| LoginError::State)?;
     let parameter = |name: &'static str| query.text(name).unwrap_or_default();
-    let login: Login = sso.signer.load().read(cookies::LOGIN, request.headers()).ok_or(LoginError::State)?;
+    let login: Login = sso.signer.load().read(cookies::LOGIN, request.headers()).ok_or(LoginError::State)?.value;
     if !bool::from(login.state.secret().as_bytes().ct_eq(parameter("state").as_bytes())) {
         return Err(LoginError::State);
     }
@@ -168,21 +166,31 @@ async fn create_session(sso: &Sso, request: &HttpRequest) -> Result<String, Logi
 }
 
 /// Log out of the console
+///
+/// Ends the session on every node, also for copies of its cookie.
 #[utoipa::path(
     delete, path = "/sso", tag = "sso", operation_id = "ssoLogOut",
     responses(
-        (status = 204, description = "The session cookie is removed."),
+        (status = 204, description = "The session has ended, and its cookie is removed."),
         (status = 403, description = "`forbidden`: the request does not come from the console."),
+        (status = 503, description = "`unavailable`: the logout cannot be stored. The cookie is removed, but a copy may stay valid."),
     ),
 )]
 pub(crate) async fn log_out(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     require_console(&request)?;
-    let mut response = HttpResponse::NoContent();
+    // The browser must lose its cookies even if the cluster cannot store the logout.
+    let mut response = match logouts::end(&api, &super::sessions(&api, request.headers())).await {
+        Ok(()) => HttpResponse::NoContent().finish(),
+        Err(problem) => {
+            warn!(error = problem.detail(), "logout was not stored, so a copy of the session cookie stays valid");
+            problem.error_response()
+        }
+    };
     let removals = api.sso.iter().map(|_| cookies::removal(cookies::SESSION)).chain(api.key_sessions.iter().map(KeySessions::removal));
     for removal in removals {
-        response.append_header((SET_COOKIE, removal));
+        response.headers_mut().append(SET_COOKIE, HeaderValue::try_from(removal).expect("a cookie's name is ASCII"));
     }
-    Ok(response.finish())
+    Ok(response)
 }
 
 fn require_console(request: &HttpRequest) -> Result<(), Problem> {

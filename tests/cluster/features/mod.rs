@@ -9,3 +9,4 @@ pub mod bulk;
 mod experiments;
 mod requests;
 mod usage;
+mod logouts;

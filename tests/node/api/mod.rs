@@ -18,6 +18,7 @@ mod included;
 mod integers;
 mod limits;
 mod links;
+mod logouts;
 mod merges;
 mod operations;
 mod requests;
