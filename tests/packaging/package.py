@@ -126,8 +126,9 @@ def judge_service(machine: Machine, folder: pathlib.Path) -> None:
     inside = "/tmp/notify" if machine.is_whole else f"{machine.root}/tmp/notify"
     env = {"ENGAGE_HTTP__LISTEN": f"127.0.0.1:{port}", "ENGAGE_CLUSTER__LISTEN": f"127.0.0.1:{cluster_port}", "NOTIFY_SOCKET": inside, **machine.place()}
     node = nodes.Program(machine.command(command, user=settings["User"]), folder / "node.log", env)
-    local = ["--url", f"http://127.0.0.1:{port}", "--config", "/etc/engage/engage.toml"]
-    device = nodes.Program(machine.command(["/usr/bin/engage", "connect", "--user", "ann", "--device", "phone", "--ack", *local]), folder / "device.log", machine.place())
+    local = ["--config", "/etc/engage/engage.toml"]
+    listen = {"ENGAGE_HTTP__LISTEN": env["ENGAGE_HTTP__LISTEN"]}
+    device = nodes.Program(machine.command(["/usr/bin/engage", "connect", "--user", "ann", "--device", "phone", "--ack", *local]), folder / "device.log", {**listen, **machine.place()})
     with service_manager(machine.root / "tmp/notify") as manager:
         try:
             node.start()
@@ -137,7 +138,7 @@ def judge_service(machine: Machine, folder: pathlib.Path) -> None:
                 raise AssertionError(f"it is not ready after a minute:\n{node.said()}") from None
             device.start()
             nodes.wait_for("the device is not connected", lambda: "caught_up" in device.said())
-            machine.engage("publish", "--user", "ann", "--id", "hello", "--payload", '{"title":"Hello, Ann"}', *local)
+            machine.engage("publish", "--user", "ann", "--id", "hello", "--payload", '{"title":"Hello, Ann"}', *local, env=listen)
             nodes.wait_for("the device was not offered it", lambda: '"type":"confirm"' in device.said())
             secrets = (machine.root / "var/lib/engage/secrets.toml").read_text()
             key = secrets.split('key = "', 1)[1].split('"', 1)[0]

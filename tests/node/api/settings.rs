@@ -119,7 +119,8 @@ async fn only_an_admin_changes_retention_and_a_put_without_it_keeps_it() {
     put(&editor, "*", keep(Value::Null)).await.ok(200);
 
     // The command must pick the admin's key from the configuration.
-    let environment = [("ENGAGE_AUTH__API_KEYS", keys.as_str())];
+    let listen = node.address();
+    let environment = [("ENGAGE_AUTH__API_KEYS", keys.as_str()), ("ENGAGE_HTTP__LISTEN", &listen)];
     let settings = |option: &[&str]| run(&[&["settings", "--url", &node.url()], option].concat(), &environment).stdout;
     assert!(settings(&["--keep-responses", "52 weeks"]).contains("364d"));
     for body in [json!({}), keep(json!("364d"))] {
