@@ -127,7 +127,7 @@ impl Target {
         }
     }
 
-    /// Fails if `--url` is not the node that the local configuration describes. `instead` is the alternative to suggest.
+    /// Fails if `--url` is not the node in the local configuration. `instead` is the alternative to suggest.
     pub(super) fn require_local_node(&self, instead: &str) -> anyhow::Result<()> {
         let Some(url) = &self.url else { return Ok(()) };
         let listen = self.local.load()?.http.listen;

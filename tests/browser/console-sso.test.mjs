@@ -97,6 +97,7 @@ test("a session names the person, works in a new tab, and ends with logout", asy
   await button(tab, "Log out").click();
   await page.getByText("Your login is no longer valid").waitFor();
   assert.equal(await sessionOf(page), undefined);
+  for (const node of cluster.nodes) assert.equal((await callerOf(node, headersOf(value))).status, 401);
 
   provider.accounts.guest = { email: "ada@example.com", groups: ["support"] };
   provider.accounts.nameless = { groups: ["support"] };

@@ -1,9 +1,11 @@
 //! The sessions that have logged out. A signed cookie is valid until it expires, so removing it from the browser would
 //! leave a copy working.
 //!
-//! The list is a note in shard 0. A node polls it from the first time that it sees a session. Each logout removes the
-//! entries of expired sessions. If the list is still full, the oldest entry becomes a cutoff that ends every session
-//! up to its start, so a logout is never undone.
+//! The list is a note in shard 0, which each request with a session reads. The console must also work while that shard
+//! is unavailable, so a node that has seen a session keeps a recent copy.
+//!
+//! Each logout removes the entries of expired sessions. If the list is still full, the oldest entry becomes a cutoff
+//! that ends every session up to its start, so a logout is never undone.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,7 +23,9 @@ use crate::services::notes;
 use crate::util::clock;
 
 const NOTE: &str = "sso/logouts";
-const POLL_INTERVAL: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
+/// How long a request waits for the list before it uses the copy.
+const READ_TIMEOUT: Duration = Duration::from_millis(500);
 const SESSIONS_MAX: usize = 256;
 const ATTEMPTS_MAX: usize = 8;
 
@@ -75,10 +79,10 @@ impl Logouts {
         }
     }
 
-    /// Returns whether a session has logged out. Reads the list unless the node has a copy.
+    /// Returns whether a session has logged out. Fails if the node has no copy and cannot read the list.
     pub(super) async fn contains(&self, read: &dyn Read, session: &Session) -> Result<bool, ReadError> {
         let ended = match self.0.load_full() {
-            Some(ended) => ended,
+            Some(copy) => tokio::time::timeout(READ_TIMEOUT, self.refresh(read)).await.ok().and_then(Result::ok).unwrap_or(copy),
             None => self.refresh(read).await?,
         };
         Ok(ended.contains(session))
@@ -93,15 +97,9 @@ impl Logouts {
 
 /// Ends sessions on every node.
 pub(super) async fn end(api: &Api, sessions: &[Session]) -> Result<(), Problem> {
-    if sessions.is_empty() {
-        return Ok(());
-    }
     for session in sessions {
         record(api, session).await?;
     }
-    api.logouts.refresh(api.read.as_ref()).await?;
-    // The other nodes read the list meanwhile.
-    tokio::time::sleep(2 * POLL_INTERVAL).await;
     Ok(())
 }
 

@@ -1,8 +1,8 @@
 //! Single sign-on for the console, with OpenID Connect. See `docs/operating/single-sign-on.md`.
 //!
-//! A node stores nothing about a login or an open session. Both are signed cookies, so any node can serve any step. Start
-//! with [`routes`]. [`logouts`] lists the sessions that have logged out, and [`sign_outs`] those that an admin has ended.
-//! [`key_sessions`] gives an API key the same kind of cookie.
+//! A node stores nothing about a login or an open session. Both are signed cookies, so any node can serve any step.
+//! Start with [`routes`]. [`logouts`] lists the sessions that have logged out, and [`sign_outs`] those that an admin
+//! has ended. [`key_sessions`] gives an API key the same kind of cookie.
 
 mod cookies;
 pub(crate) mod key_sessions;

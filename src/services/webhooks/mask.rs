@@ -1,4 +1,4 @@
-//! Masked URLs. The path or query of a receiver's URL is often its credential, so only the origin is stored in plain text.
+//! Masked URLs. The path or query of a receiver's URL is often its credential, so only the origin is shown.
 
 use reqwest::Url;
 

@@ -2,7 +2,6 @@
 
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::session::Session;
-use crate::support::wait;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
@@ -14,7 +13,8 @@ async fn logout_reaches_every_node() {
     let session = Session::log_in(&first).await;
     assert_eq!(session.status(&used).await, 200);
     session.log_out(&first).await;
-    assert_eq!([session.status(&first).await, session.status(&unused).await], [401, 401]);
-    wait::until("the node with a copy of the list has the logout", || async { (session.status(&used).await == 401).then_some(()) }).await;
+    for node in [&used, &unused, &first] {
+        assert_eq!(session.status(node).await, 401);
+    }
     assert_eq!(other.status(&used).await, 200);
 }

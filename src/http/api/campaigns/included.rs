@@ -40,7 +40,7 @@ impl Column {
         Ok(Column::ALL.into_iter().filter(|column| names.contains(&column.name())).collect())
     }
 
-    /// Returns the contact detail that an attribute holds. `profile.email` is an address, but `plan.name` names no user.
+    /// Returns the contact detail in an attribute. `profile.email` is an address, but `plan.name` names no user.
     fn of_attribute(attribute: &str) -> Option<Column> {
         let last_part = attribute.rsplit_once('.').map_or(attribute, |(_, last_part)| last_part);
         if last_part.eq_ignore_ascii_case(Column::Email.name()) {
