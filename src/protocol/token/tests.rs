@@ -148,7 +148,7 @@ fn none_accepts_only_tokens_without_the_claim() {
     let rules = Rules { issuers: vec![NO_CLAIM.into()], audiences: vec![NO_CLAIM.into()], ..Rules::default() };
     let verifier = Verifier::from_secret(SECRET).unwrap().by(rules);
     let error = |claims: Value| {
-        let token = jsonwebtoken::encode(&jsonwebtoken::Header::default(), &claims, &jsonwebtoken::EncodingKey::from_secret(SECRET));
+        let token = jsonwebtoken::encode(&Header::default(), &claims, &EncodingKey::from_secret(SECRET).unwrap());
         verifier.verify(&token.unwrap(), 1_000).err()
     };
     assert_eq!(error(json!({"sub": "ann", "exp": 60})), None);
