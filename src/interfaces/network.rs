@@ -100,6 +100,9 @@ pub trait Network: Peers {
     /// serves. Call before any member is admitted.
     fn start_unswitched(&self) {}
 
+    /// Sets the cluster's rule version. New links to members that do not support it are rejected.
+    fn require(&self, _version: Version) {}
+
     /// Stops accepting and dialing links, and waits until all links are down.
     async fn stop(&self);
 }

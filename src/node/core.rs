@@ -164,7 +164,7 @@ impl NodeCore {
         let clients = ClientEdge::new(Arc::clone(&edge), clustered.router.clone(), config.http.client_origins());
         let cluster =
             Cluster::new(clustered.status.clone(), clustered.metrics.clone(), shards.clone(), config.http.request_timeout.duration());
-        let cluster = cluster.with_advice(config.token_advice()).with_scheme(config.http.scheme());
+        let cluster = cluster.with_scheme(config.http.scheme());
         let cluster = cluster.with_generated_secrets(config.generated_secrets.clone());
         let cluster = cluster.with_exports(clustered.fetcher.clone(), Arc::clone(&clustered.export_permits));
         let campaigns = wiring::campaigns(config, &clustered);
@@ -182,7 +182,7 @@ impl NodeCore {
             credential_problems.subscribe(),
         );
         let (recorded, rejection) = watch::channel(None);
-        let (sso, read) = (api.sso.clone(), Arc::clone(&api.read));
+        let (sso, logouts, read) = (api.sso.clone(), Arc::clone(&api.logouts), Arc::clone(&api.read));
         NodeCore {
             webhook_task: runtime.background.spawn(Arc::clone(&hooks).run_maintenance()),
             background_tasks: [
@@ -192,9 +192,12 @@ impl NodeCore {
                 runtime.background.spawn(Arc::clone(&merges).run_maintenance()),
                 runtime.background.spawn(monitor.run()),
                 runtime.background.spawn(async move {
-                    if let Some(sso) = sso {
-                        sso.sign_outs.poll(read.as_ref()).await;
-                    }
+                    let sign_outs = async {
+                        if let Some(sso) = sso {
+                            sso.sign_outs.poll(read.as_ref()).await;
+                        }
+                    };
+                    futures_util::future::join(sign_outs, logouts.poll(read.as_ref())).await;
                 }),
                 runtime.background.spawn(RejectionFile::of(config, shards.identity()).record(clustered.links.rejection(), recorded)),
             ],

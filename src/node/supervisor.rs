@@ -11,6 +11,7 @@ use tokio::time::MissedTickBehavior;
 
 use super::clustered::Clustered;
 use crate::cluster::links::Links;
+use crate::interfaces::network::Network as _;
 use crate::runtime::Runtime;
 use crate::shard::Shards;
 use crate::telemetry;

@@ -134,11 +134,6 @@ impl Links {
         self.shared.admission(|admission| admission.is_doubted(clock::monotonic_ms()))
     }
 
-    /// Sets the cluster's rule version. New links to members that do not support it are rejected.
-    pub fn require(&self, version: Version) {
-        self.shared.admission(|admission| admission.require(version.0));
-    }
-
     /// Returns the members with which the last handshake failed because of TLS settings, secrets or versions.
     pub(crate) fn mismatches(&self) -> BTreeMap<NodeId, Mismatch> {
         self.shared.members().mismatches()
@@ -274,6 +269,10 @@ impl Network for Links {
 
     fn start_unswitched(&self) {
         self.shared.admission(admission::Admission::start_unswitched);
+    }
+
+    fn require(&self, version: Version) {
+        self.shared.admission(|admission| admission.require(version.0));
     }
 
     fn is_heard(&self) -> bool {
