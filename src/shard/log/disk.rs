@@ -7,9 +7,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, RwLock, RwLockReadGuard};
 
 use fjall::{Database, Keyspace, KeyspaceCreateOptions, PersistMode, Readable, Slice};
+use tracing::info;
 
-use super::high_water::{Ends, HighWaterMark};
-use super::presence::Presence;
+use super::high_water::{self, Ends, HighWaterMark};
+use super::journal::{self, TornJournal};
+use super::presence::{self, Presence};
 use super::record;
 use super::recovery::{MarkKind, Records, Recovery, encode_mark, entry_key, index_of};
 use super::slow_disk;
@@ -93,8 +95,31 @@ impl Open {
 }
 
 impl Disk {
-    /// Opens or creates the database in `path`.
+    /// Opens or creates the database in `path`. Damage to the journal is discarded as a torn write if the log still
+    /// reaches its high-water mark without it. Otherwise this fails, and the journal stays as it was.
     pub fn open(path: &Path) -> Result<Disk, ShardError> {
+        if !path.is_dir() {
+            return Disk::open_unchecked(path);
+        }
+        journal::undo_cut(path)?;
+        // Without a mark, nothing shows that a damaged batch was not synced, so fjall's own rules apply.
+        let Some(groups) = high_water::marked_groups(path) else { return Disk::open_unchecked(path) };
+        presence::check_complete(path)?;
+        Disk::open_without_torn_write(path, &groups).or_else(|error| journal::undo_cut(path).and(Err(error)))
+    }
+
+    fn open_without_torn_write(path: &Path, groups: &[ShardId]) -> Result<Disk, ShardError> {
+        let torn = TornJournal::cut(path)?;
+        let disk = Disk::open_unchecked(path)?;
+        if let Some(torn) = torn {
+            groups.iter().try_for_each(|shard| disk.load(*shard, 0).map(drop))?;
+            info!(path = %path.display(), offset = torn.intact_bytes, "discarding an incomplete write at the end of the log");
+            torn.discard()?;
+        }
+        Ok(disk)
+    }
+
+    fn open_unchecked(path: &Path) -> Result<Disk, ShardError> {
         Ok(Disk {
             path: path.to_owned(),
             open: RwLock::new(Some(Open::new(path).map_err(|error| ShardError::of_log(path, &error))?)),

@@ -1,8 +1,8 @@
 //! The log high-water mark, which detects the loss of synced entries.
 //!
-//! fjall discards everything from the first unreadable record of its journal onward, as if it had never been synced. To
-//! detect this, each group's vote and last log ID are also written to the file `log.witness` after every sync. A log
-//! that ends before this mark is rejected.
+//! The journal alone does not show whether a damaged batch is a torn write or was synced. Each group's vote and last
+//! log ID are therefore also written to the file `log.witness` after every sync. A log that ends before this mark is
+//! rejected.
 //!
 //! The file is overwritten in place and normally not synced, because that would double the cost of a commit. It
 //! survives a process crash at any point. A power loss may leave an older mark, and damage to entries after that mark
@@ -61,6 +61,12 @@ pub(crate) fn is_blank(log: &Path) -> bool {
         Ok(metadata) => metadata.len() == 0,
         Err(error) => error.kind() == io::ErrorKind::NotFound,
     }
+}
+
+/// Returns the groups that have a mark for the database in `log`, or `None` if there is no readable mark.
+pub(super) fn marked_groups(log: &Path) -> Option<Vec<ShardId>> {
+    let groups = parse(&std::fs::read(path_of(log)).ok()?).ok()?;
+    Some(groups.into_keys().collect())
 }
 
 fn path_of(log: &Path) -> PathBuf {

@@ -1,14 +1,15 @@
-//! Detects that the files of the open log were deleted or replaced. Writes to a deleted file succeed, and are lost at
-//! the next start.
+//! Detects that the log's files were deleted or replaced. Writes to a deleted file succeed, and are lost at the next
+//! start.
 
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::MetadataExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use tracing::warn;
 
+use super::journal::newest_journal;
 use crate::shard::error::ShardError;
 use crate::util::clock;
 
@@ -62,12 +63,22 @@ impl Presence {
     }
 }
 
-fn newest_journal(path: &Path) -> io::Result<Option<u64>> {
-    let mut newest = None;
-    for entry in std::fs::read_dir(path)? {
-        newest = newest.max(entry?.file_name().to_str().and_then(|name| name.strip_suffix(".jnl")?.parse().ok()));
+/// Fails if a database that was once complete lacks a file that marks it as such. fjall would take that for an
+/// interrupted creation, and delete the tables.
+pub(super) fn check_complete(path: &Path) -> Result<(), ShardError> {
+    let failed = |source| ShardError::LogIo { path: path.to_owned(), source };
+    let require = |file: PathBuf| match file.try_exists().map_err(failed)? {
+        true => Ok(()),
+        false => Err(ShardError::Log { path: path.to_owned(), reason: format!("{} is missing", file.display()) }),
+    };
+    REQUIRED.iter().try_for_each(|name| require(path.join(name)))?;
+    for keyspace in std::fs::read_dir(path.join("keyspaces")).map_err(failed)? {
+        let folder = keyspace.map_err(failed)?.path();
+        if folder.is_dir() {
+            require(folder.join("current"))?;
+        }
     }
-    Ok(newest)
+    Ok(())
 }
 
 #[cfg(test)]

@@ -112,7 +112,7 @@ async fn journal_bit_flip_is_detected() {
     let position = bytes.windows(marker.len()).position(|window| window == marker).unwrap();
     flip(&journal, position);
     let error = rejection(folder.path()).await;
-    assert!(matches!(error, ShardError::Log { .. }), "{error}");
+    assert!(matches!(error, ShardError::LogDamaged { .. }), "{error}");
     assert!(error.to_string().contains("hint: "), "{error}");
 }
 

@@ -11,6 +11,7 @@ mod damage;
 mod crash;
 mod random_damage;
 mod power_loss;
+mod torn_writes;
 mod slow_disk;
 mod slow_elections;
 mod timers;
