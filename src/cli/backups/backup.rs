@@ -10,6 +10,7 @@ use serde_json::json;
 
 use super::argument::BackupArgument;
 use super::data_dirs;
+use super::relay::relay;
 use crate::backup::{BackupName, Draft, Location, Origin, Published};
 use crate::cli::output;
 use crate::cli::polling::{WaitLimit, is_transient};
@@ -158,9 +159,7 @@ fn status_of(error: &anyhow::Error) -> Option<u16> {
 
 async fn copy_shard(api: &Api, shard: u32, cut: u64, draft: &mut Draft) -> anyhow::Result<()> {
     let mut pieces = from_owner(api, shard, cut).await?;
-    while let Some(chunk) = pieces.next().await? {
-        draft.write(&chunk).await?;
-    }
+    relay(async || Ok(pieces.next().await?), async |chunk: &[u8]| Ok(draft.write(chunk).await?)).await?;
     draft.end_shard();
     Ok(())
 }

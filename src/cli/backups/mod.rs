@@ -4,4 +4,5 @@ pub(super) mod backup;
 pub(super) mod argument;
 pub(super) mod data_dirs;
 pub(super) mod inspect;
+mod relay;
 pub(super) mod restore;
