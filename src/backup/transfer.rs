@@ -13,14 +13,15 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tracing::{debug, warn};
 
 use super::cut::{LocalCuts, Step};
+use super::s3;
 use crate::interfaces::backup::{Backup, BackupError as ExportError, CutId};
 use crate::interfaces::peers::{NodeId, PeerResponder, Serve};
 use crate::ledger::model::ids::ShardId;
 use crate::runtime::Runtime;
 
 const CHUNK_BYTES_MAX: usize = 512 * 1024;
-/// The owner ends an export that is not read for this long. An upload with retries takes less.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(120);
+/// The owner ends an export that is not read for this long. The reader pauses while it uploads a part.
+const IDLE_TIMEOUT: Duration = s3::WRITE_TIME_MAX.saturating_add(Duration::from_secs(30));
 
 /// The order of the variants is part of the wire format.
 #[derive(Serialize, Deserialize)]
@@ -237,6 +238,14 @@ mod tests {
         }
         assert!(matches!(ask(&exports, 1, Request::Next).await, Response::End));
         assert!(matches!(ask(&exports, 2, Request::Open(ShardId(0))).await, Response::Opened));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn export_outlasts_the_slowest_upload_of_a_part() {
+        let exports = exports_with_one_permit();
+        assert!(matches!(ask(&exports, 1, Request::Open(ShardId(0))).await, Response::Opened));
+        tokio::time::sleep(s3::WRITE_TIME_MAX).await;
+        assert!(matches!(ask(&exports, 1, Request::Next).await, Response::Chunk(_)));
     }
 
     #[tokio::test(start_paused = true)]

@@ -37,6 +37,8 @@ def aws(port: int) -> dict[str, str]:
         "AWS_SECRET_ACCESS_KEY": seaweed.SECRET_KEY,
         "AWS_REGION": seaweed.REGION,
         "AWS_EC2_METADATA_DISABLED": "true",
+        # Otherwise each lasting fault would be retried for a minute.
+        "AWS_MAX_ATTEMPTS": "3",
     }
 
 
@@ -129,7 +131,7 @@ def bad_settings_give_clear_errors(fixture: Fixture) -> None:
     cases = [
         (url, good | {"AWS_SECRET_ACCESS_KEY": "wrong"}, ["SignatureDoesNotMatch", "AWS_SECRET_ACCESS_KEY"]),
         (url, good | {"AWS_ACCESS_KEY_ID": "unknown"}, ["InvalidAccessKeyId", "AWS_ACCESS_KEY_ID"]),
-        (url, keyless, ["no AWS credentials", "AWS_ACCESS_KEY_ID"]),
+        (url, keyless | {"AWS_MAX_ATTEMPTS": "1"}, ["no AWS credentials", "AWS_ACCESS_KEY_ID"]),
         (url, good | {"AWS_ENDPOINT_URL": closed}, [closed, "AWS_ENDPOINT_URL"]),
         ("s3://missing/bad", good, ["bucket missing does not exist"]),
     ]

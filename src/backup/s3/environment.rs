@@ -1,22 +1,25 @@
-//! Builds an S3 client from the standard `AWS_*` variables.
+//! Builds the S3 clients from the standard `AWS_*` variables.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::num::NonZeroUsize;
 
-use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey, Checksum};
-use object_store::{BackoffConfig, Certificate, ClientOptions, RetryConfig};
+use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, Checksum};
+use object_store::{Certificate, ClientOptions};
 use reqwest::Url;
 
 use super::explain::{self, MISSING_CREDENTIALS_HINT};
+use super::timeouts::{RETRIES_MAX, Timeouts};
+use super::{Bucket, container};
 
 /// The variables that name the S3 endpoint, in order of precedence.
 const S3_ENDPOINTS: [&str; 3] = ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "AWS_ENDPOINT"];
 const METADATA_ENDPOINT: &str = "AWS_EC2_METADATA_SERVICE_ENDPOINT";
 const REGIONS: [&str; 2] = ["AWS_REGION", "AWS_DEFAULT_REGION"];
 const KEYS: [&str; 2] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"];
-const RETRIES_MAX: usize = 3;
-/// Longer than the request timeout of 30 s, so that a part is retried once after a stall.
-const RETRY_TIMEOUT: Duration = Duration::from_secs(45);
+const CONTAINER_URI: &str = "AWS_CONTAINER_CREDENTIALS_FULL_URI";
+/// The region prefixes and domains of the public partitions other than `amazonaws.com`, which is the only one that
+/// `object_store` knows.
+const PARTITIONS: [(&str, &str); 2] = [("cn-", "amazonaws.com.cn"), ("eusc-", "amazonaws.eu")];
 
 /// The `AWS_*` variables. Values are trimmed, and an empty variable counts as unset.
 pub(super) struct Environment(BTreeMap<String, String>);
@@ -26,26 +29,44 @@ impl Environment {
         Environment::new(std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?))))
     }
 
-    fn new(variables: impl Iterator<Item = (String, String)>) -> Environment {
+    pub(super) fn new(variables: impl Iterator<Item = (String, String)>) -> Environment {
         let variables = variables.map(|(name, value)| (name, value.trim().to_owned()));
         Environment(variables.filter(|(name, value)| name.starts_with("AWS_") && !value.is_empty()).collect())
     }
 
-    /// Returns the client, and its endpoint for error messages. Sends no request.
-    pub(super) fn connect(&self, bucket: &str) -> Result<(AmazonS3, String), String> {
+    /// Sends no request.
+    pub(super) fn connect(&self, bucket: &str) -> Result<Bucket, String> {
         // This fails harmlessly if the provider is already installed.
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
-        let store = self.builder()?.with_bucket_name(bucket).build().map_err(|error| explain::cause(&error))?;
-        let default = || format!("https://s3.{}.amazonaws.com", self.first(&REGIONS).unwrap_or("us-east-1"));
-        Ok((store, self.first(&S3_ENDPOINTS).map_or_else(default, str::to_owned)))
+        let build = |builder: AmazonS3Builder| builder.build().map_err(|error| explain::cause(&error));
+        let credentials = build(self.credentials_builder(bucket)?)?.credentials().clone();
+        let client = |timeouts| build(self.builder(bucket, timeouts)?.with_credentials(credentials.clone()));
+        let default_endpoint = || format!("https://s3.{}.{}", self.region(), self.partition_domain().unwrap_or("amazonaws.com"));
+        Ok(Bucket {
+            name: bucket.to_owned(),
+            store: client(Timeouts::REQUESTS)?,
+            uploads: client(Timeouts::UPLOADS)?,
+            endpoint: self.first(&S3_ENDPOINTS).map_or_else(default_endpoint, str::to_owned),
+        })
     }
 
-    fn builder(&self) -> Result<AmazonS3Builder, String> {
+    fn credentials_builder(&self, bucket: &str) -> Result<AmazonS3Builder, String> {
+        let builder = self.builder(bucket, Timeouts::CREDENTIALS)?;
+        if self.has(CONTAINER_URI) && !self.has("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE") && !self.has_source_before_container_uri() {
+            return container::with_token(builder, self.get("AWS_CONTAINER_AUTHORIZATION_TOKEN"));
+        }
+        Ok(builder)
+    }
+
+    fn builder(&self, bucket: &str, timeouts: Timeouts) -> Result<AmazonS3Builder, String> {
         self.check_values()?;
         self.check_credentials()?;
-        let retry = RetryConfig { backoff: BackoffConfig::default(), max_retries: RETRIES_MAX, retry_timeout: RETRY_TIMEOUT };
-        // Not every S3-compatible server has the bulk delete request.
-        let mut builder = AmazonS3Builder::new().with_client_options(self.options()?).with_retry(retry).with_disable_bulk_delete(true);
+        let mut builder = self
+            .partition_builder(bucket)
+            .with_client_options(self.options()?.with_timeout(timeouts.attempt))
+            .with_retry(timeouts.retry_config(self.retries_max()?))
+            // Not every S3-compatible server has the bulk delete request.
+            .with_disable_bulk_delete(true);
         // Object Lock requires a checksum on uploads, but some S3-compatible servers reject the header.
         if !self.get("AWS_REQUEST_CHECKSUM_CALCULATION").is_some_and(|value| value.eq_ignore_ascii_case("when_required")) {
             builder = builder.with_checksum_algorithm(Checksum::SHA256);
@@ -58,13 +79,39 @@ impl Environment {
         if let Some(endpoint) = self.get(METADATA_ENDPOINT) {
             builder = builder.with_metadata_endpoint(endpoint.trim_end_matches('/'));
         }
-        Ok(builder)
+        Ok(builder.with_bucket_name(bucket))
+    }
+
+    /// Returns a builder with the default endpoints of the region's partition.
+    fn partition_builder(&self, bucket: &str) -> AmazonS3Builder {
+        let Some(domain) = self.partition_domain() else { return AmazonS3Builder::new() };
+        let region = self.region();
+        let subdomain = if self.is_on("AWS_VIRTUAL_HOSTED_STYLE_REQUEST") { format!("{bucket}.") } else { String::new() };
+        let service = if self.is_on("AWS_USE_DUALSTACK_ENDPOINT") { "s3.dualstack" } else { "s3" };
+        AmazonS3Builder::new()
+            .with_endpoint(format!("https://{subdomain}{service}.{region}.{domain}"))
+            .with_config(AmazonS3ConfigKey::StsEndpoint, format!("https://sts.{region}.{domain}"))
+    }
+
+    fn partition_domain(&self) -> Option<&'static str> {
+        PARTITIONS.into_iter().find_map(|(prefix, domain)| self.region().starts_with(prefix).then_some(domain))
+    }
+
+    fn region(&self) -> &str {
+        self.first(&REGIONS).unwrap_or("us-east-1")
+    }
+
+    fn retries_max(&self) -> Result<usize, String> {
+        let Some(attempts) = self.get("AWS_MAX_ATTEMPTS") else { return Ok(RETRIES_MAX) };
+        let attempts: NonZeroUsize = attempts.parse().map_err(|_| "AWS_MAX_ATTEMPTS is not a positive number; hint: remove it")?;
+        Ok(attempts.get() - 1)
     }
 
     fn options(&self) -> Result<ClientOptions, String> {
         let is_plain = self.first(&S3_ENDPOINTS).is_some_and(|endpoint| endpoint.starts_with("http://"));
-        // Loading root certificates fails on a machine that has none. Plain HTTP needs them only to reach STS.
-        let needs_roots = !is_plain || self.has("AWS_WEB_IDENTITY_TOKEN_FILE");
+        // Loading root certificates fails on a machine that has none. Plain HTTP needs them only for credentials.
+        let has_https_container = self.get(CONTAINER_URI).is_some_and(|uri| uri.starts_with("https://"));
+        let needs_roots = !is_plain || has_https_container || self.has("AWS_WEB_IDENTITY_TOKEN_FILE");
         let mut options = ClientOptions::new().with_allow_http(is_plain).with_no_system_certificates(!needs_roots);
         if let Some(path) = self.get("AWS_CA_BUNDLE") {
             let pem = std::fs::read(path).map_err(|error| format!("AWS_CA_BUNDLE = {path:?} cannot be read: {error}"))?;
@@ -100,14 +147,23 @@ impl Environment {
         if self.has(id) != self.has(secret) {
             return Err(format!("incomplete AWS credentials; hint: set both {id} and {secret}"));
         }
-        let has_source = self.has(id)
-            || (self.has("AWS_WEB_IDENTITY_TOKEN_FILE") && self.has("AWS_ROLE_ARN"))
-            || self.has("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")
-            || (self.has("AWS_CONTAINER_CREDENTIALS_FULL_URI") && self.has("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"));
+        let has_source = self.has_source_before_container_uri() || self.has(CONTAINER_URI);
         if !has_source && self.get("AWS_EC2_METADATA_DISABLED").is_some_and(|value| value.eq_ignore_ascii_case("true")) {
             return Err(format!("no AWS credentials; hint: {MISSING_CREDENTIALS_HINT}"));
         }
         Ok(())
+    }
+
+    /// Whether a source of credentials is configured that takes precedence over [`CONTAINER_URI`].
+    fn has_source_before_container_uri(&self) -> bool {
+        self.has(KEYS[0])
+            || (self.has("AWS_WEB_IDENTITY_TOKEN_FILE") && self.has("AWS_ROLE_ARN"))
+            || self.has("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")
+    }
+
+    /// Reads a flag as `object_store` does.
+    fn is_on(&self, name: &str) -> bool {
+        self.get(name).is_some_and(|value| ["1", "true", "on", "yes", "y"].iter().any(|on| value.eq_ignore_ascii_case(on)))
     }
 
     fn get(&self, name: &str) -> Option<&str> {
@@ -137,7 +193,7 @@ mod tests {
     use super::*;
 
     fn builder(variables: &[(&str, &str)]) -> Result<AmazonS3Builder, String> {
-        Environment::new(variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))).builder()
+        Environment::new(variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))).credentials_builder("b")
     }
 
     #[test]
@@ -147,6 +203,20 @@ mod tests {
         assert_eq!(builder.get_config_value(&AmazonS3ConfigKey::Region).as_deref(), Some("eu-west-1"));
         assert_eq!(builder.get_config_value(&AmazonS3ConfigKey::Token).as_deref(), Some("t"));
         assert_eq!(builder.get_config_value(&AmazonS3ConfigKey::AccessKeyId), None);
+    }
+
+    #[test]
+    fn other_partitions_have_their_own_endpoints() {
+        let value = |key, variables: &[(&str, &str)]| builder(variables).unwrap().get_config_value(&key);
+        let s3 = |variables: &[(&str, &str)]| value(AmazonS3ConfigKey::Endpoint, variables);
+        let china = ("AWS_REGION", "cn-north-1");
+        let flags = [china, ("AWS_VIRTUAL_HOSTED_STYLE_REQUEST", "true"), ("AWS_USE_DUALSTACK_ENDPOINT", "true")];
+        assert_eq!(s3(&[china]).unwrap(), "https://s3.cn-north-1.amazonaws.com.cn");
+        assert_eq!(value(AmazonS3ConfigKey::StsEndpoint, &[china]).unwrap(), "https://sts.cn-north-1.amazonaws.com.cn");
+        assert_eq!(s3(&flags).unwrap(), "https://b.s3.dualstack.cn-north-1.amazonaws.com.cn");
+        assert_eq!(s3(&[china, ("AWS_ENDPOINT_URL", "https://s3.example.com")]).unwrap(), "https://s3.example.com");
+        assert_eq!(s3(&[("AWS_DEFAULT_REGION", "eusc-de-east-1")]).unwrap(), "https://s3.eusc-de-east-1.amazonaws.eu");
+        assert_eq!(s3(&[("AWS_REGION", "eu-west-1")]), None);
     }
 
     #[test]
@@ -164,6 +234,7 @@ mod tests {
             ("AWS_REGION", "planted region"),
             ("AWS_SESSION_TOKEN", "planted\ntoken"),
             ("AWS_SECRET_ACCESS_KEY", "planted"),
+            ("AWS_MAX_ATTEMPTS", "planted"),
         ] {
             let error = builder(&[(name, value)]).unwrap_err();
             assert!(error.contains(name) && !error.contains("planted"), "{error}");

@@ -5,7 +5,7 @@
 
 use std::error::Error;
 
-pub(super) const ENDPOINT_HINT: &str = "check AWS_ENDPOINT_URL, AWS_REGION and the network";
+const ENDPOINT_HINT: &str = "check AWS_ENDPOINT_URL, AWS_REGION and the network";
 pub(super) const MISSING_CREDENTIALS_HINT: &str = "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give the process an IAM role";
 const DENIED_HINT: &str = "check the credentials in AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN, and their permissions";
 const REGION_HINT: &str = "set AWS_REGION to the bucket's region";
