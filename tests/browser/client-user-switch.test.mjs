@@ -179,6 +179,27 @@ for (const app of ["tag", "<Engage>"]) {
     await waitForUser(page, bob);
   });
 
+  test(`${app} removes the previous user's survey on input, without a navigation`, async () => {
+    const page = await openWithDraft(app);
+    signIn(bob);
+    await page.keyboard.press("Shift");
+    await waitForUser(page, bob);
+    await field(page, "Why?").waitFor({ state: "detached" });
+  });
+
+  test(`${app} does not send the next user's answer as the previous user's`, async () => {
+    const page = await openWithDraft(app);
+    signIn(bob);
+    await field(page, "Why?").fill("From Bob");
+    await page.getByRole("button", { name: "Send" }).click();
+    await waitForUser(page, bob);
+    // Ann's next connection would send whatever her outbox has kept.
+    signIn(ann);
+    await navigate(page, "/home");
+    await field(page, "Why?").waitFor();
+    assert.equal(await answerOf(ann), undefined);
+  });
+
   test(`${app} logs a rejected token once`, async () => {
     respond = () => (sent.length < 4 ? signed({ sub: ann, exp: 2 ** 32 }, "another secret") : token(ann));
     await open(app);
@@ -196,6 +217,61 @@ test("<Engage> logs a value that is not a token once", async () => {
 test("<Engage> keeps a click from before the views have loaded", async () => {
   await context.addInitScript('window.beforeViews = () => document.querySelector("button").click();');
   await field(await open("<Engage>"), "Any feedback?").waitFor();
+});
+
+for (const [situation, response] of [
+  ["fails", () => "<html>Maintenance</html>"],
+  ["never responds", () => new Promise(() => {})],
+  ["reports a sign-out", () => ""],
+]) {
+  test(`an answer is stored if the token route ${situation}`, async () => {
+    const page = await openWithDraft("tag");
+    // The check on input has just run, so only the answer's check gets this response.
+    await checkNow(page);
+    respond = response;
+    await page.getByRole("button", { name: "Send" }).click();
+    await until("the answer is stored", async () => (await answerOf(ann)) === "Too expensive");
+    takeFaults();
+  });
+}
+
+test("an answer that waits for a check survives a page load", async () => {
+  const page = await openWithDraft("tag");
+  respond = () => new Promise(() => {});
+  await page.getByRole("button", { name: "Send" }).click();
+  await page.goto("about:blank");
+  await until("the answer is stored", async () => (await answerOf(ann)) === "Too expensive");
+});
+
+test("typing causes one check in five seconds, and keeps its text", async () => {
+  const page = await openWithDraft("tag");
+  const checkedAt = [];
+  respond = () => {
+    checkedAt.push(performance.now());
+    return token(ann);
+  };
+  let text = "Too expensive";
+  await until("two checks have run", async () => {
+    await page.keyboard.type("!");
+    text += "!";
+    return checkedAt.length >= 2;
+  });
+  assert.ok(checkedAt[1] - checkedAt[0] > 3000, `checks at ${checkedAt}`);
+  assert.deepEqual([await field(page, "Why?").inputValue(), sent.length], [text, 1]);
+});
+
+test("input causes no check while no view is open", async () => {
+  await context.clock.install();
+  const page = await open("tag");
+  let checkCount = 0;
+  respond = () => {
+    checkCount++;
+    return token(ann);
+  };
+  await page.keyboard.press("Shift");
+  await page.clock.runFor(6000);
+  await checkNow(page);
+  assert.equal(checkCount, 1);
 });
 
 test("signOut removes the views and drafts without the token route, and the next user connects", async () => {
@@ -280,6 +356,8 @@ function signIn(user) {
 
 const takeFaults = () => faults.flatMap((list) => list.splice(0));
 const field = (page, name) => page.getByRole("textbox", { name });
+const answerOf = async (user) => (await node.api.delivery(user, "why")).data?.text;
+const checkNow = (page) => page.evaluate(() => engage.request("unknown"));
 const navigate = (page, path) => page.evaluate((to) => history.pushState(null, "", to), path);
 const waitForState = (page, name) =>
   until(`the client is ${name}`, async () => (await page.evaluate(() => window.engage?.state.name)) === name);

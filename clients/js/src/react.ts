@@ -32,7 +32,8 @@ export interface EngageProps extends PersonOptions {
 
 /**
  * Connects and shows the signed-in user's engagements with the built-in views. Loads `@engage/client/ui` after
- * mounting. Calls `getToken` after navigation and before a request, and replaces the client if the user has changed.
+ * mounting. Calls `getToken` after navigation, on input while a view is open, and before an answer or a request.
+ * Replaces the client if the user has changed.
  */
 export function Engage({ views, children, ...options }: EngageProps): ReactNode {
   // What waits for another page must not keep others waiting.

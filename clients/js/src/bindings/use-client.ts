@@ -87,7 +87,8 @@ export function useClient(options: PersonOptions, startWatch?: typeof watchUser)
       void client.close();
       client = connect({
         ...latest.current,
-        getToken: watch?.getToken ?? getToken,
+        getToken,
+        ...watch?.clientOptions,
         when: (delivery) => latestWhen.current?.(delivery) ?? true,
       });
       // Another user has signed in, and only the token shows it.

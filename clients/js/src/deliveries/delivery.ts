@@ -141,6 +141,7 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
     hasInput,
     isStarted: () => isStarted,
     isCompleted: () => isDone && message.step > steps,
+    isWaiting: () => isWaiting,
     deadlines: shower.deadlines,
     markStarted() {
       isStarted = true;

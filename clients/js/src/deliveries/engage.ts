@@ -11,7 +11,7 @@ import type { Confirmed, Connect, Delivery, Events, WithdrawReason } from "../ty
 import { deadlinesOf } from "./deadlines.ts";
 import { createRequests } from "./defer-requests.ts";
 import { createDelivery, type Shown } from "./delivery.ts";
-import { NOTICE_WAIT_MS, type ViewClient, type ViewNotice } from "./for-views.ts";
+import { NOTICE_WAIT_MS, type OwnerOptions, type ViewClient, type ViewNotice } from "./for-views.ts";
 import { createOfferHandlers } from "./offers.ts";
 import { createPage } from "./page.ts";
 import { type Pending, rejectPending, reportSaved, settlePending } from "./pending.ts";
@@ -33,6 +33,7 @@ const END_CHECK_MAX_MS = 60_000;
 export const connect: Connect = (options) => {
   const environment = findEnvironment(options.environment);
   const { setTimeout, clearTimeout, now, random } = environment;
+  const { answerGate } = options as OwnerOptions;
   const { on, has, emit } = createEmitter<Events>();
   /** On the screen, by key. */
   const screen = new Map<string, Shown>();
@@ -176,12 +177,16 @@ export const connect: Connect = (options) => {
     requester.abandon(code);
   };
 
-  const say = (word: Word, onSaved: () => void): Promise<Confirmed> =>
+  const say = (word: Word, isFinal: boolean, onSaved: () => void): Promise<Confirmed> =>
     new Promise((resolve, reject) => {
-      pending.set(++said, [word, resolve, reject, onSaved]);
-      if (engage.state.name === "closed") abandon(engage.state.code);
-      else tabs?.post({ type: "say", n: said, word });
-      refresh();
+      const send = (): void => {
+        pending.set(++said, [word, resolve, reject, onSaved]);
+        if (engage.state.name === "closed") abandon(engage.state.code);
+        else tabs?.post({ type: "say", n: said, word });
+        refresh();
+      };
+      if (answerGate) answerGate.pass(word, isFinal, send);
+      else send();
     });
 
   /** An offer that nothing draws would hold the cap until it expires. */
@@ -194,7 +199,7 @@ export const connect: Connect = (options) => {
       const shown: Shown = createDelivery(message, {
         say(word, onSaved) {
           recordProgress(environment, message, word);
-          return say(word, onSaved);
+          return say(word, (word.step ?? message.steps) === message.steps, onSaved);
         },
         now,
         stands,
@@ -381,6 +386,7 @@ export const connect: Connect = (options) => {
     disconnect: () => tabs?.disconnect(),
     reconnect: () => void (isClosed || tabs?.post({ type: "reconnect" })),
     async close() {
+      answerGate?.flush();
       isClosed = true;
       page.stop();
       const saved = tabs?.close();

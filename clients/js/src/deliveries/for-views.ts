@@ -2,6 +2,7 @@
  * The client's internal interface for the built-in views and the hooks. Every member is optional, because an app's
  * tests may pass the views a client of their own.
  */
+import type { Word } from "../protocol/outbox.ts";
 import type { Delivery, Engage, Notice } from "../types.ts";
 
 /** A notice does not open later than this after it was sent, plus its `delay`. */
@@ -22,6 +23,21 @@ export interface ViewDelivery extends Delivery {
   isStarted?(): boolean;
   /** Whether the user has completed the delivery in this page. It stays in `deliveries` until its confirm. */
   isCompleted?(): boolean;
+  /** Whether its view waits for a page or for its turn. */
+  isWaiting?(): boolean;
+}
+
+/** Lets the owner of a client delay its acks and dismissals. */
+export interface AnswerGate {
+  /** Calls `send` now or later, in the order of the calls. `isFinal` is true for a completion or a dismissal. */
+  pass(word: Word, isFinal: boolean, send: () => void): void;
+  /** Sends everything that waits, because the client is closing. */
+  flush(): void;
+}
+
+/** The options of `connect` that only the client's owners in this package set. */
+export interface OwnerOptions {
+  readonly answerGate?: AnswerGate | undefined;
 }
 
 export interface ViewNotice extends Notice {

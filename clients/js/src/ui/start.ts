@@ -40,8 +40,8 @@ export interface EngageHandle {
 }
 
 /**
- * Connects and shows the built-in views, as the script tag does. Calls `getToken` after navigation and before a
- * request, and replaces the client if the user has changed. Call it once, in the browser.
+ * Connects and shows the built-in views, as the script tag does. Calls `getToken` after navigation, on input while a view
+ * is open, and before an answer or a request. Replaces the client if the user has changed. Call it once, in the browser.
  */
 export function start(options: StartOptions): EngageHandle {
   const { views, onClient, getToken, token, maxInFlight = 256, ...shared } = options;
@@ -57,7 +57,7 @@ export function start(options: StartOptions): EngageHandle {
 
   const restart = (pauseMs = PAUSE_MS): void => {
     void closeClient();
-    client = connect({ ...shared, maxInFlight, ...(watch ? { getToken: watch.getToken } : { token }) });
+    client = connect({ ...shared, maxInFlight, ...(watch ? watch.clientOptions : { token }) });
     const engage = watch ? withCalls(client, watch) : client;
     const showing = show(engage, views);
     let openedAt = 0;

@@ -1,11 +1,15 @@
 /**
  * Notices a sign-in or sign-out without a page load, for `start` and `<Engage>`. It checks the token after
- * navigation, when the tab becomes visible, on the event `engage-user-change`, and before a request.
+ * navigation, when the tab becomes visible, on the event `engage-user-change`, and before a request. An app may give
+ * none of these signs, so it also checks on input while a view is open, and before an answer is sent.
  */
+import type { AnswerGate, OwnerOptions, ViewDelivery } from "../deliveries/for-views.ts";
 import { failure, quiet } from "../platform/error.ts";
+import { INPUT_EVENTS, isFromUser } from "../platform/life-cycle.ts";
 import { claimsOf, INVALID_TOKEN, isToken } from "../protocol/token.ts";
 import type { Engage, Options } from "../types.ts";
 import { complain } from "../platform/complain.ts";
+import { createHeldAnswers } from "./held-answers.ts";
 import type { Calls } from "./with-calls.ts";
 
 /** The history is polled, because `pushState` fires no event. */
@@ -13,6 +17,9 @@ const POLL_MS = 250;
 /** The least time between two background checks. It doubles after each failure. */
 const SPACING_MS = 1000;
 const SPACING_MAX_MS = 30_000;
+/** The least time between two checks on input. A survey shows what the user has typed, and is open only briefly. */
+const SURVEY_SPACING_MS = 5000;
+const VIEW_SPACING_MS = 30_000;
 const TIMEOUT_MS = 10_000;
 /** The most events that wait for a check. */
 const HELD_MAX = 256;
@@ -22,8 +29,8 @@ export type GetToken = NonNullable<Options["getToken"]>;
 
 /** Its `track` and `request` reach the client of the user who is signed in now. */
 export interface UserWatch extends Calls {
-  /** The function that the watched clients must use. */
-  readonly getToken: GetToken;
+  /** The options that the watched clients must use. */
+  readonly clientOptions: OwnerOptions & { readonly getToken: GetToken };
   stop(): void;
 }
 
@@ -57,6 +64,13 @@ const userOf = (token: string | null | undefined): string | undefined => (token 
 /** A navigation to the same URL changes only the history's length or state. */
 const historyEntry = (): unknown[] => [location.href, history.length, history.state];
 
+/** Returns `Infinity` if no view is open. */
+function inputSpacingMs({ deliveries }: Engage): number {
+  const open = deliveries.filter((delivery: ViewDelivery) => !delivery.isWaiting?.());
+  const isSurvey = (payload: unknown): boolean => (payload as { kind?: unknown } | null)?.kind === "survey";
+  return Math.min(...open.map(({ payload }) => (isSurvey(payload) ? SURVEY_SPACING_MS : VIEW_SPACING_MS)));
+}
+
 /** `client` returns the current client. `replaceClient` must close it and create the next one before it returns. */
 export function watchUser(getToken: GetToken, client: () => Engage, replaceClient: () => void): UserWatch {
   /** The user of each client's first token, or an empty string if nobody was signed in. */
@@ -67,12 +81,16 @@ export function watchUser(getToken: GetToken, client: () => Engage, replaceClien
   /** Counts navigations, returns to the tab and changes that the app announces. */
   let changes = 0;
   let checkedChanges = 0;
+  /** Whether there was input since the latest check started. Signing in takes input. */
+  let hasNewInput = false;
+  let checkStartedAt = performance.now();
   let failures = 0;
   let nextCheckAt = 0;
   let inFlight: Promise<void> | undefined;
   let queued: Promise<void> | undefined;
   const heldEvents = new Set<() => void>();
-  /** A hidden or unloading page may not run again, so it must not keep events in memory. */
+  const heldAnswers = createHeldAnswers();
+  /** A hidden or unloading page may not run again, so it must not keep events or answers in memory. */
   let isLeaving = false;
   const listening = new AbortController();
   const { signal } = listening;
@@ -105,6 +123,9 @@ export function watchUser(getToken: GetToken, client: () => Engage, replaceClien
     const wasStale = isStale();
     const startedAt = changes;
     const checked = client();
+    const answers = heldAnswers.list();
+    hasNewInput = false;
+    checkStartedAt = performance.now();
     try {
       const token = await callGetToken(getToken);
       checkedChanges = startedAt;
@@ -112,12 +133,15 @@ export function watchUser(getToken: GetToken, client: () => Engage, replaceClien
       // A client that was created meanwhile gets a newer token. This token may predate a sign-out.
       if (isActive() && client() === checked && needsNewClient(token, wasStale)) {
         firstToken = token;
-        replaceClient();
+        // An app may sign its user out right after an answer, and a visitor may sign in. Those answers are kept.
+        if (token && users.get(checked)) heldAnswers.discard(replaceClient);
+        else replaceClient();
       }
     } catch (error) {
       failures++;
       if (isActive() && navigator.onLine) complain(error);
     }
+    heldAnswers.release(answers);
     nextCheckAt = performance.now() + Math.min(SPACING_MAX_MS, SPACING_MS * 2 ** failures);
   };
 
@@ -132,13 +156,26 @@ export function watchUser(getToken: GetToken, client: () => Engage, replaceClien
     return queued;
   };
 
-  const timer = setInterval(() => {
-    if (isStale() && !inFlight && performance.now() >= nextCheckAt) void check();
-  }, POLL_MS);
+  const isInputCheckDue = (): boolean =>
+    hasNewInput && navigator.onLine && performance.now() - checkStartedAt >= inputSpacingMs(client());
+
+  const checkIfDue = (): void => {
+    const isDue = isStale() || heldAnswers.list().length > 0 || isInputCheckDue();
+    if (isDue && !inFlight && performance.now() >= nextCheckAt) void check();
+  };
+
+  const timer = setInterval(checkIfDue, POLL_MS);
+  const onInput = (event: Event): void => {
+    hasNewInput ||= isFromUser(event);
+  };
+  // These listeners precede those of the views, which stop the input inside them.
+  for (const type of [...INPUT_EVENTS, "input"]) addEventListener(type, onInput, { capture: true, passive: true, signal });
   const onPageEvent = ({ type }: Event): void => {
     isLeaving = type === "pagehide" || document.hidden;
-    if (isLeaving) for (const send of heldEvents) send();
-    else if (type === "visibilitychange") changes++;
+    if (isLeaving) {
+      heldAnswers.release();
+      for (const send of heldEvents) send();
+    } else if (type === "visibilitychange") changes++;
   };
   for (const type of ["visibilitychange", "pagehide", "pageshow"]) {
     addEventListener(type, onPageEvent, { capture: true, signal });
@@ -163,15 +200,32 @@ export function watchUser(getToken: GetToken, client: () => Engage, replaceClien
         .then(send);
     });
 
-  return {
-    async getToken(why) {
-      const asking = client();
-      const known = firstToken;
-      firstToken = undefined;
-      const token = known ?? (await getToken(why));
-      users.set(asking, users.get(asking) ?? userOf(token));
-      return token;
+  const answerGate: AnswerGate = {
+    pass({ data }, isFinal, send) {
+      // Without input since a finished check, the user is the same. Offline, nobody can have signed in.
+      const isInDoubt = (hasNewInput || !!inFlight || isStale()) && navigator.onLine;
+      const needsCheck = data !== undefined && isInDoubt && !isLeaving && isActive();
+      // A message without data also waits behind a held answer, to keep their order.
+      if (!needsCheck && !heldAnswers.list().length) return send();
+      heldAnswers.add(send);
+      // The user waits only for the final answer. Drafts may come with every key, so their checks are spaced.
+      if (isFinal) void check();
+      else checkIfDue();
     },
+    flush: () => heldAnswers.release(),
+  };
+
+  const getClientToken: GetToken = async (why) => {
+    const asking = client();
+    const known = firstToken;
+    firstToken = undefined;
+    const token = known ?? (await getToken(why));
+    users.set(asking, users.get(asking) ?? userOf(token));
+    return token;
+  };
+
+  return {
+    clientOptions: { getToken: getClientToken, answerGate },
     track: (...call) => (isStale() && !isLeaving ? quiet(holdEvent(...call)) : client().track(...call)),
     async request(id) {
       await check();
