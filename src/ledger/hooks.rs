@@ -19,6 +19,7 @@ use super::user::{Context, Delivery, Ending, Settled, User};
 pub(super) use super::features::checklists::{keep_late_ticks, without_ended_items};
 pub(super) use super::features::deliveries::personal_values;
 pub(super) use super::features::eligibility::{is_ineligible_for, is_still_targeted, withdraw_ineligible};
+pub(super) use super::features::link_privacy::unmasked as unmasked_ack;
 pub(super) use super::features::requests::{is_requested_again, may_access};
 pub(super) use super::features::rounds::schedule_repeat;
 pub(super) use super::features::survey_answers::{data_for_device, late_answer_to_store, was_offered_answers};
@@ -78,9 +79,10 @@ pub(super) fn on_max_offers(user: &mut User, context: &Context<'_>, index: usize
     AfterOffer { needs_another_pass: follow_up::reevaluate(user, context.campaigns, &user.buffer.get(index).id()) }
 }
 
-pub(super) fn personalize_offer(user: &User, context: &Context<'_>, delivery: &Delivery, offer: &mut Offer) {
+pub(super) fn personalize_offer(user: &User, context: &Context<'_>, delivery: &Delivery, device: &DeviceId, offer: &mut Offer) {
     offer.values = personal_values(user, context, delivery);
-    offer.data = checklists::with_missing_ticks(user, context, delivery, delivery.data()).or_else(|| data_for_device(context, delivery));
+    offer.data =
+        checklists::with_missing_ticks(user, context, delivery, delivery.data()).or_else(|| data_for_device(context, delivery, device));
     if let Some(payload) = without_ended_items(user, context, delivery) {
         offer.payload = payload;
     }

@@ -147,6 +147,46 @@ test("a confirmed rating replaces the first answer and follows its branch, until
   await isStored(4, { score: 9, good: "Fast" });
 });
 
+test("a link does not reveal typed text, and keeps it", async (t) => {
+  const questions = [
+    { id: "reason", type: "one", other: true, title: "Reason?", choices: ["price", "speed"].map((id) => ({ id, text: id })) },
+    { id: "mail", type: "text", input: "email", title: "Your address?" },
+    { id: "seats", type: "text", input: "number", optional: true, title: "Seats?" },
+    { id: "why", type: "text", title: "Why?" },
+    { id: "more", type: "text", title: "More?" },
+  ];
+  await putCampaign(node.api, "typed", { ...SURVEY, questions }, { audience: "listed" });
+  const token = await tokenFor("eve", { campaign: "typed" });
+  const typed = { reason: "other", "reason.other": "my divorce", mail: "eve@example.com", seats: "31415", why: "I lost my job" };
+  const first = await start(t, `/s#${token}`, { heading: "Reason?" });
+  await button(first, "Next").waitFor();
+  await first.getByRole("radio", { name: "Other" }).check();
+  for (const text of Object.values(typed).slice(1)) {
+    await first.getByRole("textbox").fill(text);
+    await button(first, "Next").click();
+  }
+  await until("four answers are stored", async () => (await responseOf("eve", "typed")).step === 4);
+
+  const received = [];
+  const prepare = (page) => page.on("websocket", (socket) => socket.on("framereceived", ({ payload }) => received.push(payload)));
+  const forwarded = await start(t, `/s#${token}`, { heading: "Reason?", prepare });
+  await sees(forwarded, "More?");
+  for (const { title } of questions.slice(0, 4).reverse()) {
+    await button(forwarded, "Back").click();
+    await sees(forwarded, title);
+    assert.equal(await forwarded.getByRole("textbox").inputValue(), "");
+    assert.match(await forwarded.getByRole("textbox").getAttribute("placeholder"), /^•+$/);
+  }
+  for (const name of ["Next", "Next", "Skip"]) await button(forwarded, name).click();
+  await forwarded.getByRole("textbox").fill("Replaced");
+  await button(forwarded, "Next").click();
+  await forwarded.getByRole("textbox").fill("No");
+  await button(forwarded, "Send").click();
+  await sees(forwarded, "Thank you!");
+  assert.doesNotMatch(received.join(), /divorce|eve@|"31415"|lost my job/);
+  assert.deepEqual((await responseOf("eve", "typed")).data, { ...typed, why: "Replaced", more: "No", $lang: "en" });
+});
+
 test("the first screen takes any answer, and an experiment shows no question yet", async (t) => {
   const rerated = await open(t, `/s?answer=1#${await tokenFor("dan")}`);
   await rerated.getByRole("radio", { name: "8" }).check();

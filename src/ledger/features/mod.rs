@@ -14,6 +14,7 @@
 //! | Which variant does the user get, and what can a follow-up test? | `experiments`, `follow_up`, `participation` |
 //! | Which answers are stored, and which response counts? | `recording`, `event_values`, `unfinished` |
 //! | What may change a survey's stored answers? | `survey_answers` |
+//! | Which of them may a link read? | `link_privacy` |
 //! | How are the answers of one response found and deleted? | `moves`, `deletion` |
 //! | How do attributes change, and when does an event trigger a campaign? | `targeting`, `writes`, `triggers` |
 //! | How is a campaign shown as a test? | `test_delivery`, `picker` |
@@ -29,6 +30,7 @@ pub(super) mod imports;
 pub(super) mod visitors;
 pub(super) mod checklists;
 pub(super) mod survey_answers;
+pub(super) mod link_privacy;
 pub(super) mod missing_targets;
 pub(super) mod experiments;
 pub(crate) mod follow_up;

@@ -6,6 +6,7 @@
 //!
 //! The same holds for a late answer, so the answers of a survey that ends unfinished stay among the late records.
 
+use super::link_privacy;
 use crate::ledger::campaign::experiment::Arm;
 use crate::ledger::model::{Ack, DeviceId, EngagementId, Payload, Scope};
 use crate::ledger::responses::answer_set::{AnswerSet, Revisions, with_plain_keys};
@@ -132,9 +133,17 @@ pub(crate) fn combine(context: &Context<'_>, delivery: &Delivery, device: &Devic
     Some(Combined::Filled { ack: Ack { step, data: has_added.then_some(data), revision, is_dismiss: false, ..ack }, is_sent_data })
 }
 
+/// Returns the questions that a device shows now, or `None` if the delivery is not a built-in survey.
+pub(super) fn current_questions(context: &Context<'_>, delivery: &Delivery) -> Option<Vec<Question>> {
+    Survey::of(context, delivery).map(|survey| survey.questions(delivery.content.revision()).to_vec())
+}
+
 /// Returns the delivery's data as a device gets it.
-pub(crate) fn data_for_device(context: &Context<'_>, delivery: &Delivery) -> Option<Payload> {
+pub(crate) fn data_for_device(context: &Context<'_>, delivery: &Delivery, device: &DeviceId) -> Option<Payload> {
     let data = delivery.data()?;
+    if let Some(masked) = link_privacy::masked(context, delivery, device, data) {
+        return Some(masked);
+    }
     let plain = with_plain_keys(data).filter(|_| delivery.is_of_campaign() && Survey::of(context, delivery).is_some());
     Some(plain.unwrap_or_else(|| data.clone()))
 }

@@ -52,6 +52,11 @@ impl Version {
         self >= Version::FOURTEENTH
     }
 
+    /// A link gets masks in place of a survey's typed text, and its acks keep that text.
+    pub(crate) fn masks_text_for_links(self) -> bool {
+        self >= Version::FOURTEENTH
+    }
+
     /// A later start hides a campaign that was shown, and a later end repeats the messages that expired with the old
     /// one.
     pub(crate) fn follows_schedule_edits(self) -> bool {

@@ -11,12 +11,15 @@ use serde_json::value::RawValue;
 
 use super::json::{self, Text, split_key};
 use super::question_map::{Origin, QuestionMap};
-use super::questions::{Question, following};
+use super::questions::{Answer, Question, QuestionKind, following};
 use crate::ledger::model::engagement::DATA_MAX_BYTES;
 use crate::ledger::model::{Payload, VariantId};
 
 /// The quotes, the colon and the comma of a field.
 const FIELD_OVERHEAD_BYTES: usize = 4;
+
+/// A string of only this character stands for a text that a link may not read.
+const MASK: char = '•';
 
 /// The revisions of a campaign, as the users of one variant saw them.
 pub(crate) struct Revisions<'a> {
@@ -59,6 +62,29 @@ impl Entry<'_> {
     fn has_value_of(&self, other: &Entry<'_>) -> bool {
         let parse = |entry: &Entry<'_>| serde_json::from_str::<Value>(entry.value.get()).ok();
         self.value.get() == other.value.get() || parse(self) == parse(other)
+    }
+
+    /// Returns whether the value may be text that the user typed. After an edit, that includes any string which the
+    /// current questions do not explain. `$page` counts too.
+    fn may_be_typed(&self, questions: &[Question]) -> bool {
+        let json = self.value.get();
+        let question = questions.iter().find(|question| question.id == self.id);
+        match question.map(|question| (&question.kind, question.check(self.value))) {
+            Some((QuestionKind::Text { .. }, answer)) => answer != Answer::Skipped,
+            Some((QuestionKind::One(_), Answer::Valid(_))) => false,
+            Some((QuestionKind::Info, _)) if json == r#""clicked""# => false,
+            _ => json.starts_with('"') && self.id != "$lang",
+        }
+    }
+
+    /// A mask has about the size of its text, so that a device knows how much room is left for further answers.
+    fn mask(&self) -> String {
+        let text_bytes = self.value.get().trim_matches('"').len();
+        Value::from(MASK.to_string().repeat(text_bytes.div_ceil(MASK.len_utf8()).max(1))).to_string()
+    }
+
+    fn is_mask(&self) -> bool {
+        serde_json::from_str::<String>(self.value.get()).is_ok_and(|text| !text.is_empty() && text.chars().all(|letter| letter == MASK))
     }
 
     fn bytes(&self) -> usize {
@@ -133,7 +159,27 @@ impl<'a> AnswerSet<'a> {
             let key = if is_earlier { format!("{}@{}", entry.id, entry.revision) } else { entry.id.clone() };
             format!("{}:{}", Value::from(key), entry.value.get())
         };
-        Payload(format!("{{{}}}", self.0.iter().map(field).collect::<Vec<_>>().join(",")).into())
+        object_of(self.0.iter().map(field))
+    }
+
+    /// Writes the data with plain keys, and with a mask in place of each typed text.
+    pub fn write_masked(&self, questions: &[Question]) -> Payload {
+        object_of(self.0.iter().map(|entry| {
+            let value = if entry.may_be_typed(questions) { entry.mask() } else { entry.value.get().to_owned() };
+            format!("{}:{value}", Value::from(entry.id.as_str()))
+        }))
+    }
+
+    pub fn has_mask(&self) -> bool {
+        self.0.iter().any(Entry::is_mask)
+    }
+
+    /// Writes the data with the stored answer in place of each mask, and omits a mask that has none. Returns `None` if
+    /// the result is too large.
+    pub fn write_unmasked(&self, stored: &AnswerSet<'a>) -> Option<Payload> {
+        let unmask = |entry: &Entry<'a>| if entry.is_mask() { stored.get(&entry.id).cloned() } else { Some(entry.clone()) };
+        let data = AnswerSet(self.0.iter().filter_map(unmask).collect()).write(None, 0);
+        (data.0.len() <= DATA_MAX_BYTES).then_some(data)
     }
 
     /// If a key repeats, the last value wins, as in JavaScript.
@@ -147,6 +193,10 @@ impl<'a> AnswerSet<'a> {
             self.0.extend(entries);
         }
     }
+}
+
+fn object_of(fields: impl Iterator<Item = String>) -> Payload {
+    Payload(format!("{{{}}}", fields.collect::<Vec<_>>().join(",")).into())
 }
 
 /// Returns the data with plain keys, or `None` if it has no others.

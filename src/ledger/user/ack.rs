@@ -61,6 +61,8 @@ impl User {
         if !hooks::may_access(self, context, &by.device, &key) {
             return AckReply::Unknown { id: key.id, window: key.window };
         }
+        let unmasked = hooks::unmasked_ack(self, context, &by.device, ack);
+        let ack = unmasked.as_ref().unwrap_or(ack);
         let Some(index) = open else { return self.ack_settled(context, &by.device, ack) };
         let steps = self.buffer.get(index).content.steps();
         if ack.step > u32::from(steps) {
@@ -113,7 +115,7 @@ impl User {
         for holder in delivery.holders() {
             if let Some(connection) = self.devices.connection_to_notify(&holder.device, by) {
                 let (id, window, step, data) =
-                    (delivery.id(), delivery.window, u32::from(delivery.step), hooks::data_for_device(context, delivery));
+                    (delivery.id(), delivery.window, u32::from(delivery.step), hooks::data_for_device(context, delivery, &holder.device));
                 context.send(connection, Action::Progress { id, window, step, data });
             }
         }

@@ -76,7 +76,7 @@ impl User {
         number: u32,
     ) {
         let mut offer = Box::new(delivery.for_device(device).offer_message(number, context));
-        hooks::personalize_offer(self, context, delivery, &mut offer);
+        hooks::personalize_offer(self, context, delivery, device, &mut offer);
         context.send(connection, Action::Offer(offer));
         let mut timing = delivery.offer_timing(context);
         // This flag would be on nearly every offer, and clients that do not report use have no rule that needs it.

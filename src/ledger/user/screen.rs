@@ -190,7 +190,7 @@ fn send_progress_if_behind(
         || lacks_merged_answers
         || may_lack_ticks && context.campaigns.is_checklist(&delivery.content, context.settings.version)
     {
-        let (id, data) = (delivery.id(), hooks::data_for_device(context, delivery));
+        let (id, data) = (delivery.id(), hooks::data_for_device(context, delivery, device));
         context.send(*connection, Action::Progress { id, window: delivery.window, step, data });
     }
 }

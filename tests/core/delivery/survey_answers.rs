@@ -197,3 +197,60 @@ fn late_comment_to_an_added_question_is_stored() {
     assert_eq!(answer(&mut harness, "phone", 2, &data), "Withdrawn 2 Some(true)");
     assert_eq!(response(&harness), data);
 }
+
+/// The device of the first campaign's links.
+const LINK: &str = "engage.link:1";
+
+/// Returns a user who has answered two questions in the app, and the effects of then opening a link.
+fn opened_by_link(version: Version) -> (Harness, String) {
+    let mut harness = Harness::with_version(version, Settings::default());
+    put(&mut harness, survey(&linear(), 1));
+    harness.attach("phone");
+    answer(&mut harness, "phone", 2, &json!({"score": 3, "why": "secret", "$lang": "en", "$page": "/secret"}));
+    harness.attach(LINK);
+    let effects = harness.request(LINK, "nps").1.join("\n");
+    (harness, effects)
+}
+
+#[test]
+fn link_gets_masks_for_typed_text() {
+    let (mut harness, offer) = opened_by_link(Version::NEWEST);
+    for field in [r#""score":3"#, r#""why":"••""#, r#""$lang":"en""#, r#""$page":"•••""#] {
+        assert!(offer.contains(field), "{offer}");
+    }
+    let newer = ack(&harness, 2, &json!({"score": 3, "why": "secret", "more": "secret"}));
+    let progress = harness.ack_with("phone", newer).1.join("\n");
+    assert!(progress.contains(r#""more":"••""#) && !progress.contains("secret"), "{progress}");
+    assert!(opened_by_link(Version(13)).1.contains("secret"), "released rules do not change");
+}
+
+#[test]
+fn link_keeps_masked_text_and_replaces_retyped_text() {
+    for (sent, stored) in [("••", "secret"), ("retyped", "retyped")] {
+        let (mut harness, _) = opened_by_link(Version::NEWEST);
+        reload(&mut harness);
+        let data = json!({"score": 4, "why": sent, "more": "no", "$page": "•••"});
+        assert_eq!(answer(&mut harness, LINK, 3, &data), "Completed 3 Some(true)");
+        assert_eq!(response(&harness), json!({"score": 4, "why": stored, "more": "no", "$page": "/secret"}));
+    }
+}
+
+#[test]
+fn late_answer_of_a_link_keeps_masked_text() {
+    let (mut harness, _) = opened_by_link(Version::NEWEST);
+    let late = ack(&harness, 3, &json!({"score": 3, "why": "••", "more": "no"}));
+    harness.dismiss("phone", "nps");
+    harness.ack_with(LINK, late);
+    let stored = response(&harness);
+    assert_eq!((&stored["why"], &stored["more"]), (&json!("secret"), &json!("no")));
+}
+
+#[test]
+fn masks_cannot_grow_a_response_beyond_its_limit() {
+    let (mut harness, _) = opened_by_link(Version::NEWEST);
+    let long = "x".repeat(3_000);
+    answer(&mut harness, LINK, 2, &json!({"score": 3, "why": long}));
+    let confirm = answer(&mut harness, LINK, 3, &json!({"score": 3, "why": "•", "more": long}));
+    assert!(!confirm.ends_with("Some(true)"), "{confirm}");
+    assert_eq!(response(&harness), json!({"score": 3, "why": long}));
+}

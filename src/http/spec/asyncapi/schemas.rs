@@ -354,7 +354,7 @@ fn token() -> Value {
 }
 
 fn data() -> Value {
-    json!({"description": "Any JSON value, up to 4 KiB. `null` if no data has been confirmed."})
+    json!({"description": "Any JSON value, up to 4 KiB. `null` if no data has been confirmed. A link gets a string of `•` in place of each text that the user typed in a built-in survey, and sends it back to keep that text."})
 }
 
 fn payload() -> Value {

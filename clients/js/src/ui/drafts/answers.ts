@@ -24,6 +24,9 @@ export function changedAnswers(before: Answers, after: Answers): Answers {
   return Object.fromEntries(Object.entries(after).filter(([key]) => key !== "$lang" && isChanged(key.replace(/\.other$/, ""))));
 }
 
+/** The server sends a link bullets in place of typed text, and keeps the text if they are sent back. */
+export const isMasked = (answer: unknown): boolean => typeof answer === "string" && /^•+$/.test(answer);
+
 /** Whether anything is typed or selected. */
 export const hasInput = (answers: Answers): boolean => Object.values(answers).some((answer) => answer !== null);
 

@@ -1,7 +1,7 @@
 /**
  * One question as controls of a form, and what a person has said with them. Ratings and choices are native radios of one name, so that keys and screen readers work as everywhere.
  */
-import { type Answer, type Answers, MAX_BYTES } from "../drafts/answers.ts";
+import { type Answer, type Answers, isMasked, MAX_BYTES } from "../drafts/answers.ts";
 import { icon, make } from "../frame/dom.ts";
 import { parseNumber, suggestNumbers } from "./numbers.ts";
 import type { Choice, Question } from "../content/payload.ts";
@@ -42,6 +42,12 @@ export function shuffled(question: Question, ranks = new Map<string, number>()):
   return { ...question, choices: choices.map((choice) => (isExclusive(question, choice.id) ? choice : (movable.shift() as Choice))) };
 }
 
+/** A masked text is the placeholder of an empty field, so that typing replaces all of it. */
+const splitMask = (answer: Answer | undefined): { value: string; placeholder: string | false } =>
+  isMasked(answer) ? { value: "", placeholder: answer as string } : { value: (answer as string) ?? "", placeholder: false };
+
+const textOf = (control: HTMLInputElement | null): string => control?.value || control?.placeholder || "";
+
 function rating(question: Question, speech: Speech, answer: Answer, suffix: string): HTMLElement {
   const { look, low, high } = question;
   const [from, to] = rangeOf(question);
@@ -67,14 +73,14 @@ function choices(question: Question, speech: Speech, answer: Answer, own: Answer
   const { type, choices = [], other, optional } = question;
   // A released view, or an edit of the survey, can leave an exclusive choice beside others.
   const chosen = [answer].flat().filter((id, _, ids) => ids.length === 1 || !isExclusive(question, id));
-  const words = make("input", { class: "field own", part: "field", name: OWN + suffix, value: (own as string) ?? "", "aria-label": speech.word("other"), "aria-describedby": `fault${suffix}` });
+  const words = make("input", { class: "field own", part: "field", name: OWN + suffix, ...splitMask(own), "aria-label": speech.word("other"), "aria-describedby": `fault${suffix}` });
   const all = [...choices];
   // "None of these" also refers to Other, so it stays last.
   const otherIndex = choices.map(({ id }) => isExclusive(question, id)).lastIndexOf(false) + 1;
   if (other) all.splice(otherIndex, 0, { id: "other", text: speech.word("other") });
   const showWriteIn = (): void => {
-    words.required = !!list.querySelector("[value=other]:checked");
-    words.hidden = !words.required;
+    words.hidden = !list.querySelector("[value=other]:checked");
+    words.required = !words.hidden && !isMasked(own);
   };
   const changed = (event: Event): void => {
     const control = event.target as HTMLInputElement;
@@ -119,16 +125,17 @@ const ariaOf = (suffix: string): Record<string, string> => ({ "aria-labelledby":
 /** The field has no `maxlength`, with which a browser would cut pasted text silently. */
 function text(question: Question, answer: Answer, suffix: string): HTMLElement {
   const { input = "text", optional } = question;
-  const common = { class: "field", part: "field", name: ANSWER + suffix, required: !optional, dir: input !== "text" && "ltr", ...ariaOf(suffix) };
-  if (input === "text" && maxLengthOf(question) > 100) return make("textarea", { ...common, rows: 3 }, (answer as string) ?? "");
+  const { value, placeholder } = splitMask(answer);
+  const common = { class: "field", part: "field", name: ANSWER + suffix, placeholder, required: !optional && !placeholder, dir: input !== "text" && "ltr", ...ariaOf(suffix) };
+  if (input === "text" && maxLengthOf(question) > 100) return make("textarea", { ...common, rows: 3 }, value);
   if (input === "number") {
     // The decimal keypad of an iPhone has no minus key.
     const inputmode = !/iPhone/.test(navigator.userAgent) && "decimal";
-    return make("input", { ...common, type: "text", inputmode, autocomplete: "off", value: (answer as string) ?? "" });
+    return make("input", { ...common, type: "text", inputmode, autocomplete: "off", value });
   }
   // Nobody types `https://`, and a browser would insist on it.
   const type = /^(email|tel)$/.test(input) ? input : "text";
-  return make("input", { ...common, type, inputmode: input === "url" && "url", autocomplete: /^(email|tel|url)$/.test(input) && input, value: (answer as string) ?? "" });
+  return make("input", { ...common, type, inputmode: input === "url" && "url", autocomplete: /^(email|tel|url)$/.test(input) && input, value });
 }
 
 /** Returns a question's controls, unless its type is `info`. `suffix` distinguishes the questions of one form. */
@@ -142,9 +149,9 @@ export function controls(question: Question, speech: Speech, { [question.id]: an
 
 /** Returns the input of a question. `container` has the controls of no other question. */
 export function read({ id, type }: Question, container: Element): Answers {
-  const all = [...container.querySelectorAll<HTMLInputElement>(type === "text" ? ".field" : ":checked")].map(({ value }) => value);
+  const all = [...container.querySelectorAll<HTMLInputElement>(type === "text" ? ".field" : ":checked")].map(textOf);
   const [first] = all;
-  const own = all.includes("other") && container.querySelector<HTMLInputElement>(".own")?.value;
+  const own = all.includes("other") && textOf(container.querySelector(".own"));
   const answer = !first ? null : type === "rating" ? Number(first) : type === "some" ? all : first;
   return { [id]: answer, ...(own ? { [`${id}.other`]: own } : {}) };
 }
@@ -166,7 +173,7 @@ export function fault(question: Question, speech: Speech, container: Element, an
   const wrong = container.querySelector<HTMLInputElement>("input:invalid,textarea:invalid");
   if (wrong?.validity.typeMismatch) return `${speech.word("format")} (name@example.com)`;
   if (wrong) return speech.word(wrong.matches(".own") ? "specify" : "required");
-  if (asksNumber(question) && typeof answer === "string" && !parseNumber(answer, numberLangs(speech))) {
+  if (asksNumber(question) && typeof answer === "string" && !isMasked(answer) && !parseNumber(answer, numberLangs(speech))) {
     return `${speech.word("format")} (${suggestNumbers(answer, speech.lang).join(" / ")})`;
   }
   return countFault(question, speech, answer);

@@ -1,7 +1,7 @@
 /**
  * Draws one page of a survey as a form, and validates its input.
  */
-import type { Answer, Answers } from "../drafts/answers.ts";
+import { type Answer, type Answers, isMasked } from "../drafts/answers.ts";
 import { make } from "../frame/dom.ts";
 import type { Question } from "../content/payload.ts";
 import { countFault, stored } from "./questions.ts";
@@ -134,7 +134,8 @@ export function createForm({ page, speech, values, header, intro, isClosable, en
     onInput();
   };
 
-  const skip = (): void => onSend(Object.fromEntries(page.map(({ id }) => [id, null])));
+  /** The user cannot read a masked text, so skipping its question keeps it. */
+  const skip = (): void => onSend(Object.fromEntries(page.map(({ id }) => [id, isMasked(values[id]) ? (values[id] as string) : null])));
   const endsWithLink = !isShared && isLink(last);
   const submitButton = button(submitLabel(), endsWithLink ? "quiet" : "", "next", undefined);
   // The controls of a long page must not scroll under the close button, so that gets a row of its own.
