@@ -6,7 +6,7 @@
 Everything runs on loopback, with Debian's nginx and haproxy. Each publish must be taken, shown to its device and confirmed, and it says how many had to be sent twice by the publisher.
 300 more devices must all be back in the end, and it says how long they were away.
 Devices use the public port, which must forward only the page's public routes. Publishers use the internal port.
-A POST that has reached a node must be sent again only if it is a publish.
+A POST that has reached a node must be sent again only if it is a publish. No log may have a link's token.
 """
 
 from __future__ import annotations
@@ -67,6 +67,7 @@ MORE_PRIVATE_PATHS = [
     "/v1/users/ann%2F..%2f..%2F..%2Fs",
 ]
 PUBLISH_PATHS = ["/v1/users/ann/engagements", "/v1/engagements?dry_run=false"]
+LINK_PATHS = ["/s%23TOKEN", "/s%2523TOKEN", "/s/%23TOKEN", "/s?answer=9%23TOKEN", "/s%3Fanswer%3D9%23TOKEN", "/s%3fanswer%3d9%23TOKEN"]
 EVENT_PATHS = ["/v1/users/ann/events", "/v1/users/engagements/events", "/v1/batch"]
 
 
@@ -77,7 +78,7 @@ def documented(language: str) -> str:
 
 
 class Proxy(nodes.Program):
-    def __init__(self, name: str, folder: pathlib.Path, ports: list[int]) -> None:
+    def __init__(self, name: str, folder: pathlib.Path, ports: list[int], logs_requests: bool = False) -> None:
         self.name = name
         self.public_port, self.internal_port = nodes.free_ports(2)
         settings = documented("nginx" if name == "nginx" else "haproxy")
@@ -88,10 +89,12 @@ class Proxy(nodes.Program):
         if name == "nginx":
             settings = settings.replace("listen 80;", f"listen 127.0.0.1:{self.public_port};")
             paths = "".join(f"{kind}_temp_path {folder}/{kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-            settings = settings.replace("http {", f"http {{ access_log off; {paths}")
+            settings = settings.replace("http {", f"http {{ access_log {'/dev/stderr' if logs_requests else 'off'}; {paths}")
             file.write_text(f"daemon off; pid {folder}/nginx.pid; error_log stderr;\n{settings}")
             command = ["nginx", "-e", "stderr", "-p", str(folder), "-c", str(file)]
         else:
+            if logs_requests:
+                settings = settings.replace("defaults\n", "defaults\n    log stderr format raw local0\n    option httplog\n")
             file.write_text(settings.replace("bind :80", f"bind 127.0.0.1:{self.public_port}"))
             command = ["haproxy", "-db", "-f", str(file)]
         super().__init__(command, folder / f"{name}.log", {"PATH": "/usr/sbin:/usr/bin:/bin"})
@@ -244,6 +247,23 @@ def check_retries(name: str, folder: pathlib.Path) -> list[str]:
     return [f"{name}: POST {path} was sent {received.count(path)} times" for path in wrong]
 
 
+def check_logs(name: str, folder: pathlib.Path, ports: list[int]) -> list[str]:
+    """Opens encoded links with request logs on, as Debian configures both proxies. The logs must not have the token."""
+    folder.mkdir()
+    proxy = Proxy(name, folder, ports, logs_requests=True)
+    proxy.start()
+    try:
+        for port in (proxy.public_port, proxy.internal_port):
+            nodes.wait_for(f"{name} does not start", functools.partial(nodes.get, port, "/engage-ui.js"), 20)
+            for path in LINK_PATHS:
+                nodes.get(port, path)
+        nodes.get(proxy.internal_port, "/sso/logged")
+        nodes.wait_for(f"{name} does not log other requests", lambda: "/sso/logged" in proxy.said(), 20)
+    finally:
+        proxy.end()
+    return [f"{name} logs a link's token: {line}" for line in proxy.said().splitlines() if "TOKEN" in line]
+
+
 def is_settled(proxy: Proxy, user: str, id: str) -> bool:
     return str(nodes.call(proxy.internal_port, f"/v1/users/{user}/engagements/{id}")["state"]) == "completed"
 
@@ -293,6 +313,9 @@ def main() -> int:
         for proxy in proxies:
             failures += check_public_routes(proxy)
             failures += check_retries(proxy.name, folder / f"{proxy.name}-retries")
+            failures += check_logs(proxy.name, folder / f"{proxy.name}-logs", ports)
+            # Without a reachable node, nginx also writes to its error log.
+            failures += check_logs(proxy.name, folder / f"{proxy.name}-error-logs", nodes.free_ports(3))
         time.sleep(1)
         for node in three:
             assert node.stop() == 0, node.said()
