@@ -1,9 +1,12 @@
 # Prometheus alert rules for Engage; see docs/operating/monitoring.md. Load them with `rule_files`. They read the job
 # `engage` from prometheus.yml, which scrapes each node's /metrics.
 #
-# Critical alerts should page someone. Warnings can wait for working hours. A "default:" comment marks a threshold that
-# depends on a node setting; change both together. A join, a removal or a restart of under a minute triggers no alert
-# while the cluster keeps its quorum. alerts_test.yml tests that, and each rule.
+# A critical alert should page someone: users are affected, or soon will be. Its only labels are `job` and `severity`,
+# so it fires once per cluster. Warnings name the node or shard, and can wait for working hours.
+#
+# A "default:" comment marks a threshold that depends on a node setting; change both together. A join, a removal or a
+# restart of under a minute triggers no alert while the cluster keeps its quorum. alerts_test.yml tests that, and each
+# rule.
 #
 # Every rule must fire at a scrape interval of one minute, so no range is shorter than two minutes.
 
@@ -12,20 +15,46 @@ groups:
     rules:
       # The counter resets when the process restarts, so look back a day to keep the alert firing.
       - alert: EngageRedeliveryAfterAck
-        expr: max_over_time(engage_redelivery_after_ack_total[1d]) > 0
+        expr: sum by (job) (max_over_time(engage_redelivery_after_ack_total[1d])) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} offered a settled delivery again"
+          summary: "A node offered a settled delivery again"
           description: "{{ $value }} offers violated the delivery guarantee. Keep the logs of all nodes and report a bug."
 
-      # Uses the best verdict, because a node that is cut off reports that the whole cluster is unavailable.
+      # Uses the best verdict, because a node that is cut off reports that the whole cluster is unavailable. A full ledger
+      # has its own alert. The last line covers a cluster that has no node left to report a verdict.
       - alert: EngageClusterUnavailable
-        expr: min by (job) (engage_health) == 2
+        expr: |
+          (min by (job) (engage_health) == 2
+            unless on (job) (engage_health_problem{code="ledger_full"}
+              unless on (job) engage_health_problem{code=~"no_quorum|no_leader|quorum_behind"}))
+            or (max by (job) (max_over_time(engage_ready[1d])) == 1 unless on (job) engage_ready == 1)
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "The cluster is unavailable: at least one shard rejects writes"
           description: "Run engage status. See Loss of quorum in docs/operating/troubleshooting.md."
+
+      - alert: EngageLedgerFull
+        expr: max by (job) (engage_health_problem{code="ledger_full"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A ledger is full, so its shard rejects new users and deliveries"
+          description: "Archive the campaigns that engage status names, add memory, or raise limits.ledger_bytes_per_shard. See docs/operating/troubleshooting.md."
+
+      # Some tokens are always rejected, for example after a laptop wakes up. A client that keeps retrying causes fewer than
+      # 30 rejections in five minutes, and a single burst leaves the range before the alert fires.
+      - alert: EngageUsersRejected
+        expr: |
+          sum by (job) (increase(engage_refused_credentials_total{kind=~"token|origin"}[5m])) > 30
+            > sum by (job) (increase(engage_connections_opened_total[5m]))
+            unless max by (job) (engage_jwks_keys) == 0
+        for: 6m
+        labels: {severity: critical}
+        annotations:
+          summary: "Most clients are rejected because of their token or origin"
+          description: "Check that the app signs tokens with the nodes' secret or keys, and check the issuer, the audience and http.allowed_origins. The browser's console has the reason."
 
       # A join or a removal can take long and is no fault.
       - alert: EngageClusterDegraded
@@ -39,16 +68,17 @@ groups:
       # Open links hide these problems until one breaks, and writes can then stop. A rolling change of certificates that
       # follows the manual causes neither.
       - alert: EngageHandshakesFail
-        expr: max by (job, code) (engage_health_problem{code=~"certificate_expired|handshake_failing"}) == 1
+        expr: max by (job) (engage_health_problem{code=~"certificate_expired|handshake_failing"}) == 1
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "Nodes or clients cannot make new connections: {{ $labels.code }}"
+          summary: "Nodes or clients cannot make new connections"
           description: "Run engage status for the nodes and the cause. Fix their certificates or secrets, and do not restart a node meanwhile."
 
+      # The other nodes take over. If they cannot, the cluster is unavailable.
       - alert: EngageDiskStalled
         expr: max by (job) (engage_health_problem{code="disk_stalled"}) == 1
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: "The disk of a node has not finished a sync for node.disk_stall"
           description: "Run engage status to find the node. Fix its volume or replace it, and do not stop another node meanwhile."
@@ -76,7 +106,7 @@ groups:
       - alert: EngageNodeNotReady
         expr: (engage_ready == 0 or up{job="engage"} == 0) and max_over_time(engage_ready[1d]) == 1
         for: 1m
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is not ready"
           description: "If the node is running, GET /readyz gives the reason. Restarting it does not restore a quorum. See docs/operating/troubleshooting.md."
@@ -95,7 +125,7 @@ groups:
       - alert: EngageShardWithoutOwner
         expr: (sum by (job, shard) (engage_shard_owner) or 0 * sum by (job, shard) (last_over_time(engage_shard_owner[1h]))) == 0
         for: 30s
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: "Shard {{ $labels.shard }} has no owner and rejects writes"
           description: "Run engage status to list the shard's voters, and bring a majority of them back."
@@ -116,7 +146,7 @@ groups:
       - alert: EngageOwnerWithoutMajority
         expr: engage_shard_quorum_age_ms > 3000
         for: 10s
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has not reached a quorum of shard {{ $labels.shard }} for {{ $value }} ms"
           description: "Check the network and the other nodes."
@@ -177,6 +207,14 @@ groups:
           summary: "{{ $labels.instance }} has {{ $value }} connections and is close to its limit"
           description: "Add a node, or raise both limits.connections and the open file limit."
 
+      - alert: EngageConnectionsFull
+        expr: min by (job) (sum by (job, instance) (engage_connections) / on (job, instance) engage_connections_max) >= 0.99
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Every node is at its connection limit, so further users cannot connect"
+          description: "Add a node, or raise both limits.connections and the open file limit."
+
       # Only a shard's owner reports its size, and the owner's limit applies.
       - alert: EngageLedgerNearLimit
         expr: engage_ledger_bytes >= on (job, instance) group_left () 0.8 * engage_ledger_max_bytes
@@ -226,14 +264,22 @@ groups:
           summary: "Retention is {{ $value | humanizeDuration }} behind, so expired responses are kept"
           description: "Check the clocks, and the log of shard 0's owner. If the clocks are correct, turn retention off and set it again to catch up immediately."
 
-      # A node that returns after a long outage needs a few minutes to catch up with its erasures.
+      # A node that returns after a long outage needs a few minutes to catch up with its erasures. A folder that was set
+      # aside also keeps an erasure pending, and has its own alert.
       - alert: EngageErasureOverdue
-        expr: engage_erasure_pending_seconds > engage_erase_within_seconds
+        expr: engage_erasure_pending_seconds > engage_erase_within_seconds unless on (job, instance) engage_erasure_blocked == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} still has data of a user who was erased {{ $value | humanizeDuration }} ago"
           description: "The node has missed privacy.erase_within. Check its log for failed snapshots, and its free disk space."
+
+      - alert: EngageSetAsideHoldsErasedData
+        expr: engage_erasure_blocked == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The folder {{ $labels.folder }} on {{ $labels.instance }} has data from before an erasure"
+          description: "A restore set this data aside, and the erasure stays pending until you delete {{ $labels.folder }}. Engage never deletes it, because it can be the only copy of recent answers."
 
       # The state stays `failing` between retries, until a request succeeds. Looking back keeps this alert and the
       # next firing while shard 0, whose owner reports the state, moves.
@@ -269,16 +315,17 @@ groups:
           summary: "Ledger time is {{ $value | humanizeDuration }} ahead of the cluster's clock"
           description: "The clocks were set back, so campaigns start and end early. See Clock skew in docs/operating/troubleshooting.md."
 
+      # While some node has keys, clients retry until they reach it, and the others raise the next alert.
       - alert: EngageJwksEmpty
-        expr: engage_jwks_keys == 0
+        expr: max by (job) (engage_jwks_keys) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has no keys to verify tokens, so no client can connect to it"
-          description: "Check auth.jwks_url. The node's log has the cause."
+          summary: "No node has keys to verify tokens, so no client can connect"
+          description: "Check auth.jwks_url. The logs of the nodes have the cause."
 
       - alert: EngageJwksStale
-        expr: engage_jwks_stale == 1 and engage_jwks_keys > 0
+        expr: engage_jwks_stale == 1 and on (job) engage_jwks_keys > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -288,10 +335,22 @@ groups:
       - alert: EngageDiskNearlyFull
         expr: engage_disk_free_bytes / engage_disk_size_bytes < 0.15
         for: 5m
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: "Only {{ $value | humanizePercentage }} of the disk is free on {{ $labels.instance }}"
           description: "The node exits if it cannot write. Free up disk space."
+
+      # Replicas fill their disks together. Losing two nodes, or half of those that still run, can cost a shard its quorum.
+      # Edge nodes have no replicas, and do not count.
+      - alert: EngageDisksFilling
+        expr: |
+          count by (job) (engage_disk_free_bytes / engage_disk_size_bytes < 0.1 and on (job, instance) engage_shard_term)
+            >= clamp_max(count by (job) (engage_disk_size_bytes and on (job, instance) engage_shard_term) / 2, 2)
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Nodes that the quorum needs have less than 10% of their disk free"
+          description: "A node exits if it cannot write. Free up disk space on the nodes that EngageDiskNearlyFull names."
 
       # Automatic renewal normally happens earlier: a month before expiry, or with a third of the lifetime left.
       - alert: EngageCertificateEnds

@@ -8,6 +8,7 @@ tests:
     interval: 5s
     input_series:
       - {series: 'engage_ready{job="engage",instance="stopped:7400"}', values: "1x220 0x20"}
+      - {series: 'engage_ready{job="engage",instance="a:7400"}', values: "1x240"}
       # This node has exited and exports no metrics.
       - {series: 'engage_ready{job="engage",instance="ended:7400"}', values: "1x220 stale"}
       - {series: 'up{job="engage",instance="ended:7400"}', values: "1x220 0x20"}
@@ -127,6 +128,7 @@ tests:
     input_series:
       # The process has restarted since the redelivery.
       - {series: 'engage_redelivery_after_ack_total{job="engage",instance="redelivers:7400"}', values: "0x2 1x2 0x130"}
+      - {series: 'engage_ready{job="engage",instance="redelivers:7400"}', values: "1x140"}
       - {series: 'engage_ready{job="engage",instance="new:7400"}', values: "0x140"}
       # This node is waiting for its peers and cannot be scraped.
       - {series: 'up{job="engage",instance="waits:7400"}', values: "0x140"}
@@ -140,7 +142,7 @@ tests:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 130m
         exp_samples:
-          - {value: 1, labels: '{alertname="EngageRedeliveryAfterAck", instance="redelivers:7400"}'}
+          - {value: 1, labels: '{alertname="EngageRedeliveryAfterAck"}'}
           - {value: 1, labels: '{alertname="EngageNodeNeverReady", instance="new:7400"}'}
           - {value: 1, labels: '{alertname="EngageNodeNeverReady", instance="waits:7400"}'}
           - {value: 1, labels: '{alertname="EngageNodeNeverReady", instance="copies:7400"}'}
@@ -260,6 +262,11 @@ tests:
     input_series:
       - {series: 'engage_jwks_keys{job="engage",instance="empty:7400"}', values: "0x30"}
       - {series: 'engage_jwks_stale{job="engage",instance="empty:7400"}', values: "1x30"}
+      - {series: 'engage_jwks_keys{job="locked",instance="a:7400"}', values: "0x30"}
+      - {series: 'engage_jwks_keys{job="locked",instance="b:7400"}', values: "0x30"}
+      - {series: 'engage_jwks_stale{job="locked",instance="a:7400"}', values: "1x30"}
+      - {series: 'engage_refused_credentials_total{job="locked",instance="a:7400",kind="token"}', values: "0+100x30"}
+      - {series: 'engage_connections_opened_total{job="locked",instance="a:7400",kind="websocket"}', values: "0x30"}
       - {series: 'engage_jwks_keys{job="engage",instance="stale:7400"}', values: "2x30"}
       - {series: 'engage_jwks_stale{job="engage",instance="stale:7400"}', values: "0x5 1x25"}
       - {series: 'engage_jwks_keys{job="engage",instance="recovers:7400"}', values: "2x30"}
@@ -269,7 +276,8 @@ tests:
       - expr: count by (alertname, instance) (last_over_time(ALERTS{alertstate="firing"}[1h]))
         eval_time: 30m
         exp_samples:
-          - {value: 1, labels: '{alertname="EngageJwksEmpty", instance="empty:7400"}'}
+          - {value: 1, labels: '{alertname="EngageJwksEmpty"}'}
+          - {value: 1, labels: '{alertname="EngageJwksStale", instance="empty:7400"}'}
           - {value: 1, labels: '{alertname="EngageJwksStale", instance="stale:7400"}'}
           - {value: 1, labels: '{alertname="EngageLedgerTimeAhead"}'}
 
@@ -298,6 +306,24 @@ tests:
       - expr: count by (alertname, instance) (last_over_time(ALERTS{alertstate="firing"}[1h]))
         eval_time: 30m
         exp_samples: [{value: 1, labels: '{alertname="EngageErasureOverdue", instance="stuck:7400"}'}]
+
+  - name: a folder that blocks an erasure raises one warning, which names it
+    interval: 1m
+    input_series:
+      - {series: 'engage_erasure_blocked{job="engage",instance="a:7400",folder="/data/old"}', values: "1x29 0x10"}
+      - {series: 'engage_erasure_pending_seconds{job="engage",instance="a:7400"}', values: "0+60x29 0x10"}
+      - {series: 'engage_erase_within_seconds{job="engage",instance="a:7400"}', values: "600x40"}
+    promql_expr_test:
+      - {expr: 'count(ALERTS)', eval_time: 29m, exp_samples: [{value: 1, labels: "{}"}]}
+      - {expr: ALERTS, eval_time: 31m, exp_samples: []}
+    alert_rule_test:
+      - alertname: EngageSetAsideHoldsErasedData
+        eval_time: 29m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: engage, instance: "a:7400", folder: /data/old}
+            exp_annotations:
+              summary: The folder /data/old on a:7400 has data from before an erasure
+              description: "A restore set this data aside, and the erasure stays pending until you delete /data/old. Engage never deletes it, because it can be the only copy of recent answers."
 
   # Both nodes have the same usage, but different limits.
   - name: capacity alerts use each node's own limits
@@ -418,7 +444,7 @@ tests:
           - {value: 1, labels: '{alertname="EngageClusterDegraded", job="short", code="too_few_replicas"}'}
           - {value: 1, labels: '{alertname="EngageDiskStalled", job="stalled"}'}
           - {value: 1, labels: '{alertname="EngageLaneLagging", job="busy"}'}
-          - {value: 1, labels: '{alertname="EngageHandshakesFail", job="expired", code="certificate_expired"}'}
+          - {value: 1, labels: '{alertname="EngageHandshakesFail", job="expired"}'}
           - {value: 1, labels: '{alertname="EngageClusterDegraded", job="typo", code="reload_failed"}'}
 
   # Modelled on three real nodes, with one shard and 40 s per restart. n1 to n3 restart in turn. n4 joins and takes 20
@@ -455,3 +481,122 @@ tests:
       - expr: count(count by (alertname) (last_over_time(ALERTS{alertstate="pending"}[1h]))) > bool 3
         eval_time: 3200s
         exp_samples: [{value: 1, labels: "{}"}]
+
+  # n3 dies after 5 minutes, n2 after 25 and n1 after 35. The page must last through the final failure.
+  - name: one dead node of three does not page, and more page once
+    interval: 1m
+    input_series:
+      - {series: 'engage_ready{job="engage",instance="n1:7400"}', values: "1x24 0x9 stale"}
+      - {series: 'engage_ready{job="engage",instance="n2:7400"}', values: "1x24 stale"}
+      - {series: 'engage_ready{job="engage",instance="n3:7400"}', values: "1x4 stale"}
+      - {series: 'up{job="engage",instance="n1:7400"}', values: "1x34 0x15"}
+      - {series: 'up{job="engage",instance="n2:7400"}', values: "1x24 0x25"}
+      - {series: 'up{job="engage",instance="n3:7400"}', values: "1x4 0x45"}
+      - {series: 'engage_health{job="engage",instance="n1:7400"}', values: "0x4 1x19 2x9 stale"}
+      - {series: 'engage_health{job="engage",instance="n2:7400"}', values: "0x4 1x19 stale"}
+      - {series: 'engage_health_problem{job="engage",instance="n1:7400",code="node_unreachable"}', values: "_x5 1x29 stale"}
+      - {series: 'engage_health_problem{job="engage",instance="n1:7400",code="no_quorum"}', values: "_x25 1x9 stale"}
+      - {series: 'engage_shard_owner{job="engage",instance="n1:7400",shard="0"}', values: "1x25 0x8 stale"}
+      - {series: 'engage_shard_owner{job="engage",instance="n2:7400",shard="1"}', values: "1x24 stale"}
+      - {series: 'engage_shard_quorum_age_ms{job="engage",instance="n1:7400",shard="0"}', values: "100x24 9000 stale"}
+    promql_expr_test:
+      - expr: count by (alertname, job) (last_over_time(ALERTS{alertstate="firing",severity="critical"}[1h]))
+        eval_time: 24m
+        exp_samples: []
+      - expr: count by (alertname, job) (last_over_time(ALERTS{alertstate="firing",severity="critical"}[1h]))
+        eval_time: 50m
+        exp_samples:
+          - {value: 1, labels: '{alertname="EngageClusterUnavailable", job="engage"}'}
+      - expr: count_over_time(ALERTS{alertstate="firing",severity="critical"}[20m:1m])
+        eval_time: 49m30s
+        exp_samples: [{value: 20, labels: '{alertname="EngageClusterUnavailable", alertstate="firing", job="engage", severity="critical"}'}]
+
+  # Each job is a cluster.
+  - name: a full ledger pages once, and does not hide a lost quorum
+    interval: 1m
+    input_series:
+      - {series: 'engage_health{job="full",instance="a:7400"}', values: "2x20"}
+      - {series: 'engage_health_problem{job="full",instance="a:7400",code="ledger_full"}', values: "1x20"}
+      - {series: 'engage_health{job="full",instance="b:7400"}', values: "2x20"}
+      - {series: 'engage_health_problem{job="full",instance="b:7400",code="ledger_full"}', values: "1x20"}
+      - {series: 'engage_health{job="both",instance="a:7400"}', values: "2x20"}
+      - {series: 'engage_health_problem{job="both",instance="a:7400",code="ledger_full"}', values: "1x20"}
+      - {series: 'engage_health{job="both",instance="b:7400"}', values: "2x20"}
+      - {series: 'engage_health_problem{job="both",instance="b:7400",code="ledger_full"}', values: "1x20"}
+      - {series: 'engage_health_problem{job="both",instance="a:7400",code="no_quorum"}', values: "1x20"}
+      - {series: 'engage_health_problem{job="nearly",instance="a:7400",code="ledger_nearly_full"}', values: "1x20"}
+    promql_expr_test:
+      - expr: count by (alertname, job) (last_over_time(ALERTS{alertstate="firing",severity="critical"}[1h]))
+        eval_time: 20m
+        exp_samples:
+          - {value: 1, labels: '{alertname="EngageLedgerFull", job="full"}'}
+          - {value: 1, labels: '{alertname="EngageLedgerFull", job="both"}'}
+          - {value: 1, labels: '{alertname="EngageClusterUnavailable", job="both"}'}
+
+  # Each job is a cluster.
+  - name: rejected clients page only if they are many, the majority, and stay rejected
+    interval: 1m
+    input_series:
+      - {series: 'engage_refused_credentials_total{job="secret",instance="a:7400",kind="token"}', values: "0+50x20"}
+      - {series: 'engage_connections_opened_total{job="secret",instance="a:7400",kind="websocket"}', values: "7+1x20"}
+      - {series: 'engage_refused_credentials_total{job="secret",instance="b:7400",kind="token"}', values: "0+50x20"}
+      - {series: 'engage_connections_opened_total{job="secret",instance="b:7400",kind="websocket"}', values: "7x20"}
+      - {series: 'engage_refused_credentials_total{job="origin",instance="a:7400",kind="origin"}', values: "0+50x20"}
+      - {series: 'engage_connections_opened_total{job="origin",instance="a:7400",kind="websocket"}', values: "7x20"}
+      # Some tokens have expired.
+      - {series: 'engage_refused_credentials_total{job="busy",instance="a:7400",kind="token"}', values: "0+50x20"}
+      - {series: 'engage_connections_opened_total{job="busy",instance="a:7400",kind="websocket"}', values: "0+500x20"}
+      # One client keeps retrying.
+      - {series: 'engage_refused_credentials_total{job="night",instance="a:7400",kind="token"}', values: "0+4x20"}
+      - {series: 'engage_connections_opened_total{job="night",instance="a:7400",kind="websocket"}', values: "7x20"}
+      # Many laptops wake up together.
+      - {series: 'engage_refused_credentials_total{job="burst",instance="a:7400",kind="token"}', values: "0x4 900x15"}
+      - {series: 'engage_connections_opened_total{job="burst",instance="a:7400",kind="websocket"}', values: "7x20"}
+    promql_expr_test:
+      - expr: count by (alertname, job) (last_over_time(ALERTS{alertstate="firing",severity="critical"}[1h]))
+        eval_time: 20m
+        exp_samples:
+          - {value: 1, labels: '{alertname="EngageUsersRejected", job="secret"}'}
+          - {value: 1, labels: '{alertname="EngageUsersRejected", job="origin"}'}
+
+  # Each job is a cluster.
+  - name: disks and connections page only if the other nodes cannot take over
+    interval: 1m
+    input_series:
+      - {series: 'engage_disk_free_bytes{job="one",instance="a:7400"}', values: "5x10"}
+      - {series: 'engage_disk_size_bytes{job="one",instance="a:7400"}', values: "100x10"}
+      - {series: 'engage_shard_term{job="one",instance="a:7400",shard="0"}', values: "1x10"}
+      - {series: 'engage_disk_free_bytes{job="one",instance="b:7400"}', values: "50x10"}
+      - {series: 'engage_disk_size_bytes{job="one",instance="b:7400"}', values: "100x10"}
+      - {series: 'engage_shard_term{job="one",instance="b:7400",shard="0"}', values: "1x10"}
+      - {series: 'engage_disk_free_bytes{job="one",instance="c:7400"}', values: "50x10"}
+      - {series: 'engage_disk_size_bytes{job="one",instance="c:7400"}', values: "100x10"}
+      - {series: 'engage_shard_term{job="one",instance="c:7400",shard="0"}', values: "1x10"}
+      - {series: 'engage_disk_free_bytes{job="two",instance="a:7400"}', values: "5x10"}
+      - {series: 'engage_disk_size_bytes{job="two",instance="a:7400"}', values: "100x10"}
+      - {series: 'engage_shard_term{job="two",instance="a:7400",shard="0"}', values: "1x10"}
+      - {series: 'engage_disk_free_bytes{job="two",instance="b:7400"}', values: "5x10"}
+      - {series: 'engage_disk_size_bytes{job="two",instance="b:7400"}', values: "100x10"}
+      - {series: 'engage_shard_term{job="two",instance="b:7400",shard="0"}', values: "1x10"}
+      - {series: 'engage_disk_free_bytes{job="two",instance="c:7400"}', values: "50x10"}
+      - {series: 'engage_disk_size_bytes{job="two",instance="c:7400"}', values: "100x10"}
+      - {series: 'engage_shard_term{job="two",instance="c:7400",shard="0"}', values: "1x10"}
+      - {series: 'engage_disk_free_bytes{job="alone",instance="a:7400"}', values: "5x10"}
+      - {series: 'engage_disk_size_bytes{job="alone",instance="a:7400"}', values: "100x10"}
+      - {series: 'engage_shard_term{job="alone",instance="a:7400",shard="0"}', values: "1x10"}
+      - {series: 'engage_connections{job="uneven",instance="a:7400",kind="websocket"}', values: "100x10"}
+      - {series: 'engage_connections_max{job="uneven",instance="a:7400"}', values: "100x10"}
+      - {series: 'engage_connections{job="uneven",instance="b:7400",kind="websocket"}', values: "60x10"}
+      - {series: 'engage_connections_max{job="uneven",instance="b:7400"}', values: "100x10"}
+      - {series: 'engage_connections{job="crowded",instance="a:7400",kind="websocket"}', values: "100x10"}
+      - {series: 'engage_connections_max{job="crowded",instance="a:7400"}', values: "100x10"}
+      - {series: 'engage_connections{job="crowded",instance="b:7400",kind="websocket"}', values: "99x10"}
+      - {series: 'engage_connections_max{job="crowded",instance="b:7400"}', values: "100x10"}
+      - {series: 'engage_health_problem{job="one",instance="a:7400",code="disk_stalled"}', values: "1x10"}
+    promql_expr_test:
+      - expr: count by (alertname, job) (last_over_time(ALERTS{alertstate="firing",severity="critical"}[1h]))
+        eval_time: 10m
+        exp_samples:
+          - {value: 1, labels: '{alertname="EngageDisksFilling", job="two"}'}
+          - {value: 1, labels: '{alertname="EngageDisksFilling", job="alone"}'}
+          - {value: 1, labels: '{alertname="EngageConnectionsFull", job="crowded"}'}

@@ -100,7 +100,7 @@ impl ClusterHealth {
     /// Derives the state from the problems.
     #[must_use]
     pub fn of(problems: Vec<HealthProblem>) -> ClusterHealth {
-        let outages = [codes::NOT_JOINED, codes::NO_QUORUM, codes::NO_LEADER, codes::QUORUM_BEHIND];
+        let outages = [codes::NOT_JOINED, codes::NO_QUORUM, codes::NO_LEADER, codes::QUORUM_BEHIND, codes::LEDGER_FULL];
         let stops_writes = |problem: &HealthProblem| outages.contains(&problem.code.as_str());
         let state = if problems.is_empty() {
             HealthState::Healthy

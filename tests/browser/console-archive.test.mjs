@@ -131,7 +131,7 @@ test("a full ledger links to the campaigns to archive, for every role", async (t
   await checkPage(admin, "overview-ledger-full");
   await suggestion.click();
   await expectText(admin.getByRole("heading", { level: 1 }), "Quarterly NPS");
-  await link(admin.getByRole("status").filter({ hasText: "The cluster is degraded" }), "Quarterly NPS").waitFor();
+  await link(admin.getByRole("status").filter({ hasText: /The cluster is (degraded|unavailable)/ }), "Quarterly NPS").waitFor();
 });
 
 test("creating a campaign near the limit shows the warning about evictions", async (t) => {

@@ -29,6 +29,8 @@ UNSEEN = {"engage_outcome_reader_held_percent": {"reader"}, "engage_certificate_
 UNSEEN |= {"engage_jwks_keys": set(), "engage_jwks_stale": set()}
 # Exported only while the cluster has a problem.
 UNSEEN |= {"engage_health_problem": {"code"}}
+# Exported only after a restore has set data aside.
+UNSEEN |= {"engage_erasure_blocked": {"folder"}}
 # Only nodes with scheduled backups export these.
 UNSEEN |= {"engage_backup_age_seconds": set(), "engage_backup_interval_seconds": set(), "engage_backup_failures_total": set()}
 

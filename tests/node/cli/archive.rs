@@ -93,6 +93,7 @@ async fn archiving_the_named_campaign_restores_deliveries() {
         assert!(detail.contains("are `old`;") && detail.contains("`engage campaign archive ID`"), "{detail}");
     }
     assert_eq!(api.metric(r#"engage_health_problem{code="ledger_full"}"#).await, 1.0);
+    assert_eq!(api.metric("engage_health").await, 2.0, "a full ledger is an outage");
     assert_eq!(status(&node, "waiting")["blocked_by"], "ledger");
     connected.assert_silent().await;
 
