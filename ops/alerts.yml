@@ -21,8 +21,8 @@ groups:
           summary: "A node offered a settled delivery again"
           description: "{{ $value }} offers violated the delivery guarantee. Keep the logs of all nodes and report a bug."
 
-      # Uses the best verdict, because a node that is cut off reports that the whole cluster is unavailable. A full ledger
-      # has its own alert. The last line covers a cluster that has no node left to report a verdict.
+      # Uses the best verdict, because a node that is cut off reports that the whole cluster is unavailable. A full
+      # ledger has its own alert. The last line covers a cluster that has no node left to report a verdict.
       - alert: EngageClusterUnavailable
         expr: |
           (min by (job) (engage_health) == 2
@@ -43,8 +43,8 @@ groups:
           summary: "A ledger is full, so its shard rejects new users and deliveries"
           description: "Archive the campaigns that engage status names, add memory, or raise limits.ledger_bytes_per_shard. See docs/operating/troubleshooting.md."
 
-      # Some tokens are always rejected, for example after a laptop wakes up. A client that keeps retrying causes fewer than
-      # 30 rejections in five minutes, and a single burst leaves the range before the alert fires.
+      # Some tokens are always rejected, for example after a laptop wakes up. A client that keeps retrying causes
+      # fewer than 30 rejections in five minutes, and a single burst leaves the range before the alert fires.
       - alert: EngageUsersRejected
         expr: |
           sum by (job) (increase(engage_refused_credentials_total{kind=~"token|origin"}[5m])) > 30
@@ -340,8 +340,8 @@ groups:
           summary: "Only {{ $value | humanizePercentage }} of the disk is free on {{ $labels.instance }}"
           description: "The node exits if it cannot write. Free up disk space."
 
-      # Replicas fill their disks together. Losing two nodes, or half of those that still run, can cost a shard its quorum.
-      # Edge nodes have no replicas, and do not count.
+      # Replicas fill their disks together. Losing two nodes, or half of those that still run, can cost a shard its
+      # quorum. Edge nodes have no replicas, and do not count.
       - alert: EngageDisksFilling
         expr: |
           count by (job) (engage_disk_free_bytes / engage_disk_size_bytes < 0.1 and on (job, instance) engage_shard_term)
