@@ -10,6 +10,7 @@ use tokio::sync::watch;
 
 use super::peers::{NodeId, Peers, Serve, Service};
 use crate::ledger::model::ids::EdgeId;
+use crate::ledger::model::version::Version;
 
 /// A newly established link.
 #[derive(Clone, Debug, PartialEq, Eq)]
