@@ -11,6 +11,7 @@ pub(crate) use crate::shard::backup::restore::{Input, RestoreError, check, read_
 
 use super::{drill, file_ownership};
 use crate::config::Config;
+use crate::http::sso::logouts::end_all_sessions;
 use crate::ledger::Ledger;
 pub(crate) use crate::ledger::responses::revocation::{Revocation, RevocationKind};
 use crate::services::webhooks;
@@ -53,7 +54,14 @@ pub(crate) fn restore_with_contacts(
     done: impl FnMut(u16),
 ) -> Result<Restored, RestoreError> {
     let (data_dir, name) = (&config.node.data_dir, &config.node.name);
-    let node = NewNode { data_dir, shard_count: config.cluster.shards, name, new_note: webhooks::restored_note, revocations };
+    let node = NewNode {
+        data_dir,
+        shard_count: config.cluster.shards,
+        name,
+        new_note: webhooks::restored_note,
+        further_command: end_all_sessions,
+        revocations,
+    };
     let mut destinations = Vec::new();
     let mut repeated = Vec::new();
     let inspect = |ledger: &Ledger, missed: &[Revocation]| {

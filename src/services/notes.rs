@@ -8,7 +8,7 @@ use crate::interfaces::{Read, ReadError};
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{NoteName, ShardId};
 use crate::ledger::storage::notes::NoteReply;
-use crate::ledger::{Command, Reply};
+use crate::ledger::{Command, Ledger, Reply};
 
 const SHARD: ShardId = ShardId(0);
 
@@ -27,4 +27,11 @@ pub(crate) async fn write(users: &dyn Users, name: &'static str, seen: u64, valu
         Reply::Note(reply) => Ok(reply),
         _ => Err(CallError::Unknown),
     }
+}
+
+/// Returns the command that replaces a note in a ledger that is not running, or `None` if another shard has the notes.
+pub(crate) fn overwrite(shard: ShardId, ledger: &Ledger, name: &'static str, value: &Value) -> Option<Command> {
+    let name = NoteName::parse(name).expect("the name is valid");
+    let seen = ledger.feed_state().notes.iter().find(|(own, _)| *own == name).map_or(0, |(_, note)| note.revision);
+    (shard == SHARD).then(|| Command::Note { name, seen, text: Some(Payload(value.to_string().into())) })
 }

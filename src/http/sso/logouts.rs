@@ -17,7 +17,9 @@ use tracing::debug;
 use crate::http::problem::Problem;
 use crate::http::state::{Api, CallError};
 use crate::interfaces::{Read, ReadError};
+use crate::ledger::model::ids::ShardId;
 use crate::ledger::storage::notes::NoteReply;
+use crate::ledger::{Command, Ledger};
 use crate::protocol::code::Code;
 use crate::services::notes;
 use crate::util::clock;
@@ -93,6 +95,13 @@ impl Logouts {
         self.0.store(Some(Arc::clone(&ended)));
         Ok(ended)
     }
+}
+
+/// Returns the command that ends every session, if `ledger` is that of the shard with the list. A restore needs it,
+/// because the backup lacks the later logouts and sign-outs.
+pub(crate) fn end_all_sessions(shard: ShardId, ledger: &Ledger) -> Option<Command> {
+    let ended = EndedSessions { sessions: Vec::new(), cutoff_ms: clock::wall_ms() };
+    notes::overwrite(shard, ledger, NOTE, &serde_json::json!(ended))
 }
 
 /// Ends sessions on every node.

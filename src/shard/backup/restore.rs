@@ -95,6 +95,8 @@ pub struct NewNode<'a> {
     /// Rewrites a note that contains outcome positions, given each shard's offset. Returns `None` to keep the note
     /// unchanged.
     pub new_note: fn(&NoteName, &Payload, &[u64]) -> Option<Payload>,
+    /// Returns a further command to apply to a shard.
+    pub further_command: fn(ShardId, &Ledger) -> Option<Command>,
     /// The known revocations of any time and cluster.
     pub revocations: &'a BTreeSet<Revocation>,
 }
@@ -184,10 +186,13 @@ pub(crate) fn restore(
         let folder = unfinished.join(shard.0.to_string()).join(RESPONSES_FOLDER);
         let responses = ResponseStore::empty(Arc::new(empty_ledger()), Some(folder.clone()));
         match responses.install(&ledger, &mut section) {
-            Ok(()) => repeats.push(commands_to_repeat(&ledger, &responses, &missed).map_err(failed("reading", &folder))?),
+            Ok(()) => {}
             Err(ReadError::Io(source)) if source.raw_os_error().is_some() => return Err(failed("writing", &folder)(source).into()),
             Err(damage) => return Ok(Err(damage)),
         }
+        let mut commands = commands_to_repeat(&ledger, &responses, &missed).map_err(failed("reading", &folder))?;
+        commands.extend((node.further_command)(shard, &ledger));
+        repeats.push(commands);
         Ok(Ok(()))
     };
     let summary = read_shards(input, Some(node.shard_count), || spilling_ledger(node.data_dir).rebuild(), take, done)?;
@@ -291,7 +296,7 @@ fn apply(folder: &Path, shard: ShardId, mut commands: Vec<Command>) -> Result<()
     let (at, version) = ledger.read(|ledger| (ledger.now(), ledger.settings().version));
     // A shard with older rules cannot store a campaign that needs newer ones.
     commands.retain(|command| !matches!(command, Command::CopyCampaign(campaign) if campaign.version() > version));
-    let removes_data = commands.iter().any(|command| !matches!(command, Command::CopyCampaign(_)));
+    let removes_data = commands.iter().any(|command| !matches!(command, Command::CopyCampaign(_) | Command::Note { .. }));
     let apply_and_save = || {
         ledger.apply(Data::Commands(Batch { at, commands: Arc::new(commands) }), Proposed::Elsewhere)?;
         store.persist_storage_effects()?;

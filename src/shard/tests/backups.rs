@@ -57,7 +57,14 @@ pub(crate) async fn back_up(shards: &Shards, folder: &Path) -> PathBuf {
 }
 
 pub(crate) fn new_node(data_dir: &Path) -> NewNode<'_> {
-    NewNode { data_dir, shard_count: 2, name: "n1", new_note: |_, _, _| None, revocations: const { &std::collections::BTreeSet::new() } }
+    NewNode {
+        data_dir,
+        shard_count: 2,
+        name: "n1",
+        new_note: |_, _, _| None,
+        further_command: |_, _| None,
+        revocations: const { &std::collections::BTreeSet::new() },
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
