@@ -216,6 +216,6 @@ async fn unreachable_not_before_is_rejected_with_a_hint() {
         let mut unreachable = with("not_before", json!(in_hours(400 * 24)));
         unreachable["window"] = json!(window);
         let detail = api.publish(&user, &unreachable).await.problem(400, "bad_request")["detail"].to_string();
-        assert!(detail.contains("longer than 366d") && detail.contains("publish it later"), "{detail}");
+        assert!(detail.contains("more than 366d") && detail.contains("publish it later"), "{detail}");
     }
 }
