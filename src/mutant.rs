@@ -223,6 +223,14 @@ mutants! {
     EndLiftsExclusion,
     /// The record of an unfinished delivery is not kept for late answers.
     LateRecordDropped,
+    /// A sign-out ends after 90 days.
+    SignOutExpires,
+    /// A message from before an erasure is applied.
+    ErasedMessageApplied,
+    /// A restore repeats no revocation.
+    RestoreUndoesErasure,
+    /// The proofs of a handshake do not cover its TLS session.
+    ProofIgnoresSession,
 }
 
 /// Environment variable that holds the name of the active mutant, or [`NONE`].

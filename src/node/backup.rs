@@ -8,12 +8,13 @@ pub(crate) use crate::shard::backup::data_dir::DataDirs;
 pub use crate::shard::backup::file::{BackupHeader, Writer};
 pub use crate::shard::backup::restore::Summary;
 pub(crate) use crate::shard::backup::restore::{Input, RestoreError, check, read_header};
+pub use crate::shard::revocations::decode as decode_revocations;
 
 use super::{drill, file_ownership};
 use crate::config::Config;
 use crate::http::sso::logouts::end_all_sessions;
 use crate::ledger::Ledger;
-pub(crate) use crate::ledger::responses::revocation::{Revocation, RevocationKind};
+pub use crate::ledger::responses::revocation::{Revocation, RevocationKind};
 use crate::services::webhooks;
 use crate::shard::ShardError;
 use crate::shard::backup::restore::{self, NewNode};
@@ -29,12 +30,13 @@ pub(crate) fn make_room(data_dir: &Path) -> Result<Option<PathBuf>, RestoreError
 }
 
 /// Creates the data directory of a new single-node cluster from a backup. The directory's owner can then start it with
-/// `engage serve` and the same configuration. `done` receives the number of shards restored so far. Blocks.
+/// `engage serve` and the same configuration. It repeats those of `revocations` that are newer than the backup. `done`
+/// receives the number of shards restored so far. Blocks.
 ///
 /// # Errors
 /// Returns [`RestoreError`] if the backup or the directory is unusable.
-pub fn restore(file: &Path, config: &Config, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
-    restore_with_contacts(Input::open(file)?, config, &BTreeSet::new(), done).map(|restored| restored.summary)
+pub fn restore(file: &Path, config: &Config, revocations: &BTreeSet<Revocation>, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
+    restore_with_contacts(Input::open(file)?, config, revocations, done).map(|restored| restored.summary)
 }
 
 /// A completed restore.
@@ -46,7 +48,7 @@ pub(crate) struct Restored {
     pub repeated: Vec<Revocation>,
 }
 
-/// Like [`restore`], but reads from `input`, repeats `revocations`, and finds what the restored node will contact.
+/// Like [`restore`], but reads from `input`, and also finds what the restored node will contact.
 pub(crate) fn restore_with_contacts(
     input: Input,
     config: &Config,

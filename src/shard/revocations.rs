@@ -114,7 +114,8 @@ fn encode(revocations: &[Revocation]) -> io::Result<Vec<u8>> {
 }
 
 /// Decodes a segment. Returns `None` if it is damaged, or has a newer format.
-pub(crate) fn decode(segment: &[u8]) -> Option<Vec<Revocation>> {
+#[must_use]
+pub fn decode(segment: &[u8]) -> Option<Vec<Revocation>> {
     let (checksum, body) = segment.strip_prefix(MAGIC)?.split_first_chunk()?;
     (u64::from_le_bytes(*checksum) == xxh3_64(body)).then(|| postcard::from_bytes(body).ok())?
 }

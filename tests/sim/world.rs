@@ -290,7 +290,7 @@ async fn run_workloads(context: Context, signals: Rc<Signals>, plan: Plan) {
         workloads.push(survey::start(&context, seed ^ 0x7375_7276));
         workloads.push(two_devices::start(&context, seed ^ 0x7477_6f64));
     } else if seed % 2 == 1 {
-        workloads.push(backups::start(&context, &plan));
+        workloads.push(backups::start(&context, &plan, machines.root()));
     }
     workloads.extend(trigger.map(|trigger| triggers::start(&context, trigger, seed ^ 0x7472_6967)));
     workloads.extend(plan.has_cap.then(|| cap::start(&context, seed ^ 0x6361_7073)));

@@ -145,7 +145,9 @@ impl Opening {
     /// Returns the bytes that a proof covers, which end with `message`.
     fn transcript<'a>(&'a self, message: &[&'a [u8]]) -> Vec<&'a [u8]> {
         let mut parts: Vec<&[u8]> = vec![&self.hello[..self.hello_len], &self.challenge];
-        if let Some(session) = &self.session {
+        if let Some(session) = &self.session
+            && !mutant!(ProofIgnoresSession)
+        {
             parts.push(session);
         }
         parts.extend(message);

@@ -1,4 +1,4 @@
-//! Skips the messages of a batch that are from before an erasure, where the ledger cannot tell (A8).
+//! Skips the messages of a batch that are from before an erasure, where the ledger cannot tell (G17).
 //!
 //! The ledger itself skips an `identify` or an event whose time is before the user's erasure. Two kinds of message
 //! reach it without that time:

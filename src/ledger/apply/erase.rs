@@ -53,6 +53,7 @@ impl Ledger {
     pub(crate) fn keep_expiring_sign_out(&mut self, id: &UserId, signed_out: Option<SignedOut>) {
         if let Some(SignedOut { before, .. }) = signed_out
             && self.settings.version.keeps_sign_outs()
+            && !mutant!(SignOutExpires)
         {
             self.erased_sign_outs.insert(self.settings.hash_key, id, Revoked::AllTokens, SignedOut::permanent(before));
         }
@@ -85,7 +86,7 @@ impl Ledger {
             _ => return false,
         };
         let Some(occurred_at) = occurred_at.filter(|_| self.settings.version.skips_erased_messages()) else { return false };
-        self.erased_at(id, self.now).is_some_and(|erased_at| occurred_at < erased_at)
+        self.erased_at(id, self.now).is_some_and(|erased_at| occurred_at < erased_at) && !mutant!(ErasedMessageApplied)
     }
 
     /// Rejects a token that a hashed sign-out has revoked, or an erased user's link.

@@ -37,6 +37,9 @@ impl Ledger {
     /// Selects the revocations of this shard that are not older than its state. Repeating one is harmless.
     #[must_use]
     pub fn missed_revocations(&self, revocations: &BTreeSet<Revocation>) -> Vec<Revocation> {
+        if mutant!(RestoreUndoesErasure) {
+            return Vec::new();
+        }
         let key_id = id_of(self.settings.hash_key);
         revocations.iter().filter(|revocation| revocation.key_id == key_id && revocation.at >= self.now).copied().collect()
     }

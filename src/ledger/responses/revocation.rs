@@ -1,4 +1,4 @@
-//! Revocations: the erasures, deletions of single responses and sign-outs that a restore must not undo (A8).
+//! Revocations: the erasures, deletions of single responses and sign-outs that a restore must not undo (G17).
 //!
 //! The ledger emits one for each of those, and the nodes store them outside their backups. A revocation has neither an ID
 //! nor an answer. It names its user by a hash under the shard's key, which a restored ledger has too.

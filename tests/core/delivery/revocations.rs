@@ -1,4 +1,4 @@
-//! Sign-outs and erasures stay in force (A8).
+//! Sign-outs and erasures stay in force (G17).
 
 use crate::formats::snapshots::{restored, snapshot_chunks};
 use crate::harness::*;

@@ -1,4 +1,4 @@
-//! A restore repeats later erasures, deletions and sign-outs (A8), and brings back a node whose links and tokens work.
+//! A restore repeats later erasures, deletions and sign-outs (G17), and brings back a node whose links and tokens work.
 
 use std::future::ready;
 use std::path::{Path, PathBuf};

@@ -99,6 +99,11 @@ struct Machine {
 }
 
 impl Machines {
+    /// Returns the folder that has the machines' data directories.
+    pub fn root(&self) -> &std::path::Path {
+        self.root.path()
+    }
+
     /// Creates the initial machines. The first bootstraps the cluster, and the others join it.
     pub fn new(plan: &Plan, net: Net, client_net: ClientNet, history: Recorder) -> Machines {
         let root = tempfile::Builder::new().prefix("engage-sim-").tempdir_in(temp_root()).expect("failed to create a directory");

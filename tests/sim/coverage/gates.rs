@@ -127,6 +127,7 @@ pub const PATHS: &[(&str, u64)] = &[
     ("answer_corrected", 5),
     ("respondent_merged", 5),
     ("backup_restored", 5),
+    ("erasure_repeated", 2),
     ("user_erased", 20),
     ("response_deleted", 5),
     ("outcomes_evicted", 1),

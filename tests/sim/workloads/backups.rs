@@ -2,14 +2,15 @@
 //!
 //! A restored node must hold every response that was confirmed before its backup began exactly once (G11), and must
 //! not ask those users again (G1). In some runs the campaign is archived meanwhile. Later backups must then have its
-//! final results.
+//! final results. In the end all respondents are erased, and a restore of the last backup must not bring them back (G17).
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use engage::config::{ApiKey, Config, Role, Secret};
-use engage::node::backup::{self, BackupHeader, Writer};
+use engage::node::backup::{self, BackupHeader, Revocation, Writer};
 use engage::shard::RamDisk;
 use engage::tools::history::key::Key;
 use engage::tools::history::record::Event;
@@ -39,13 +40,14 @@ const BETWEEN_SHARDS_MS: std::ops::Range<u64> = 0..600;
 const BETWEEN_MERGES_MS: std::ops::Range<u64> = 0..100;
 /// The time that a restored node gets to finish the merges that were in progress.
 const SETTLE_MS: u64 = 10_000;
+const COPY_INTERVAL_MS: u64 = 1_000;
 
-/// Starts the workload. The task ends when all its users are erased.
-pub fn start(context: &Context, plan: &Plan) -> JoinHandle<()> {
-    tokio::task::spawn_local(run(context.clone(), plan.clone()))
+/// Starts the workload. The task ends when all its users are erased. `root` has the machines' data directories.
+pub fn start(context: &Context, plan: &Plan, root: &Path) -> JoinHandle<()> {
+    tokio::task::spawn_local(run(context.clone(), plan.clone(), root.to_owned()))
 }
 
-async fn run(context: Context, plan: Plan) {
+async fn run(context: Context, plan: Plan, root: PathBuf) {
     let mut rng = StdRng::seed_from_u64(plan.seed ^ 0x6261_636b);
     let (mut caller, mut merger) = (Worker::new(&context, rng.random()), Worker::new(&context, rng.random()));
     if !caller.put_campaign(0).await {
@@ -57,6 +59,7 @@ async fn run(context: Context, plan: Plan) {
         confirmed.extend(caller.respond(user).await);
     }
     let (mut taken, mut merges) = (0, 0);
+    let mut last_backup = None;
     while taken < BACKUPS_MAX && context.is_active() {
         sleep_ms(rng.random_range(500..3_000)).await;
         let archived = context.archives().results(ID);
@@ -75,18 +78,59 @@ async fn run(context: Context, plan: Plan) {
         if let (Some(file), ()) = tokio::join!(backing_up, merging) {
             taken += 1;
             coverage::add("archived_backup_taken", u64::from(archived.is_some()));
-            match check_restore(&file, &plan, &confirmed, archived.as_ref()).await {
+            let expected = Expected::Responses { confirmed: &confirmed, archived: archived.as_ref() };
+            match check_restore(&file, &plan, &BTreeSet::new(), expected).await {
                 Ok(()) => coverage::count("backup_restored"),
                 Err(violation) => context.report_violation(format!("after a restore, {violation}")),
             }
+            last_backup = Some(file);
         }
     }
+    let mut erased_count = 0;
     for user in users {
         context.record(Event::Erase { user: user.clone() });
         if caller.caller.retry_until_success(&Request { method: "DELETE", path: format!("/v1/users/{user}"), body: None }).await {
             context.record(Event::Erased { user });
+            erased_count += 1;
         }
     }
+    if let Some(file) = last_backup.filter(|_| erased_count == RESPONDENTS) {
+        let revocations = collect_revocations(&context, &root).await;
+        match check_restore(&file, &plan, &revocations, Expected::Nothing).await {
+            Ok(()) => coverage::count("erasure_repeated"),
+            Err(violation) => context.report_violation(format!("after a restore, {violation}")),
+        }
+    }
+}
+
+/// Copies the machines' revocations as the nodes do with `backup.url`, until the cluster has recovered from the faults.
+async fn collect_revocations(context: &Context, root: &Path) -> BTreeSet<Revocation> {
+    let mut revocations = BTreeSet::new();
+    let mut calm_ms = 0;
+    while calm_ms < SETTLE_MS {
+        for machine in 0..context.client_net().node_count() {
+            // A machine that was wiped, or has recorded nothing, has no such folder.
+            for entry in std::fs::read_dir(node::data_dir(root, machine).join("revocations")).into_iter().flatten() {
+                let path = entry.expect("the folder can be listed").path();
+                let segment = std::fs::read(path).expect("the segment can be read");
+                revocations.extend(backup::decode_revocations(&segment).expect("the segment is intact"));
+            }
+        }
+        sleep_ms(COPY_INTERVAL_MS).await;
+        calm_ms += if context.is_active() { 0 } else { COPY_INTERVAL_MS };
+    }
+    revocations
+}
+
+/// What a restored node must have.
+#[derive(Clone, Copy)]
+enum Expected<'a> {
+    /// `archived` has the campaign's results if it was archived before the backup began.
+    Responses {
+        confirmed: &'a [Value],
+        archived: Option<&'a Value>,
+    },
+    Nothing,
 }
 
 struct Worker {
@@ -165,9 +209,8 @@ impl Worker {
     }
 }
 
-/// Restores a backup, and starts it as a single node on a network of its own. `archived` has the campaign's results
-/// if it was archived before the backup began.
-async fn check_restore(file: &[u8], plan: &Plan, confirmed: &[Value], archived: Option<&Value>) -> Result<(), String> {
+/// Restores a backup, and starts it as a single node on a network of its own.
+async fn check_restore(file: &[u8], plan: &Plan, revocations: &BTreeSet<Revocation>, expected: Expected<'_>) -> Result<(), String> {
     let folder = tempfile::tempdir_in(temp_root()).expect("a temporary folder");
     let mut config = Config::default();
     (config.node.name, config.node.data_dir, config.cluster.shards) =
@@ -177,7 +220,7 @@ async fn check_restore(file: &[u8], plan: &Plan, confirmed: &[Value], archived: 
     config.cluster.secret = Some(Secret::new("the secret of the restored cluster"));
     let path = folder.path().join("backup");
     std::fs::write(&path, file).expect("the backup can be written");
-    backup::restore(&path, &config, |_| {}).map_err(|error| error.to_string())?;
+    backup::restore(&path, &config, revocations, |_| {}).map_err(|error| error.to_string())?;
 
     let (status, net) = (Rc::new(RefCell::new(Status::default())), Net::new(&plan.cluster, plan.seed));
     let (address, disk) = (Address { machine: 0, run: 1 }, RamDisk::default());
@@ -188,7 +231,11 @@ async fn check_restore(file: &[u8], plan: &Plan, confirmed: &[Value], archived: 
     for _ in 0..SETTLE_MS / 250 {
         sleep_ms(250).await;
         let Some(inner) = status.borrow().inner.clone() else { continue };
-        result = check_responses(node::http_handler(&inner).await.as_ref(), confirmed, archived).await;
+        let handler = node::http_handler(&inner).await;
+        result = match expected {
+            Expected::Responses { confirmed, archived } => check_responses(handler.as_ref(), confirmed, archived).await,
+            Expected::Nothing => check_erased(handler.as_ref()).await,
+        };
         if result.is_ok() {
             break;
         }
@@ -197,6 +244,21 @@ async fn check_restore(file: &[u8], plan: &Plan, confirmed: &[Value], archived: 
     inbox.send(Message::Stop).ok();
     running.await.expect("the restored node does not panic");
     result.map_err(|violation| format!("{violation}; the node ended with {:?}", status.borrow().exit))
+}
+
+async fn check_erased(node: &dyn Handler) -> Result<(), String> {
+    let responses = node.handle(get(&format!("{}/responses", campaign_path(ID)))).await;
+    if !responses.as_ref().is_some_and(|responses| responses.status == 200 && responses.body.is_empty()) {
+        return Err(format!("G17: the erased users' responses are {responses:?}"));
+    }
+    let first_ids = (0..RESPONDENTS).map(|number| format!("backed-up-{number}"));
+    for user in first_ids.chain((1..=MERGES_MAX).map(|number| format!("backed-up-merged-{number}"))) {
+        let delivery = node.handle(get(&format!("/v1/users/{user}/engagements/{ID}"))).await;
+        if delivery.as_ref().is_none_or(|delivery| delivery.status != 404) {
+            return Err(format!("G17: {user} was erased, but has the delivery {delivery:?}"));
+        }
+    }
+    Ok(())
 }
 
 async fn check_responses(node: &dyn Handler, confirmed: &[Value], archived: Option<&Value>) -> Result<(), String> {
