@@ -150,6 +150,8 @@ impl World {
         };
         let history = Recorder::begin_at(run, crate::determinism::time::now_us);
         let context = Context::new(client_net.clone(), history.clone(), &plan);
+        let machines = Machines::new(&plan, net.clone(), client_net.clone(), history.clone());
+        let root = machines.root().to_owned();
         context.record(Event::Rules { version: Version::NEWEST.0 });
         let signals = Rc::new(Signals::default());
         let client_host = {
@@ -161,10 +163,9 @@ impl World {
                         receiver.handle(message);
                     }
                 });
-                run_workloads(context, signals, plan).await;
+                run_workloads(context, signals, plan, root).await;
             })
         };
-        let machines = Machines::new(&plan, net.clone(), client_net.clone(), history.clone());
         let injector = FaultInjector::new(&plan, net.clone(), client_net.clone());
         World { safety_us: plan.safety_ms * 1_000, now_us: 0, net, history, context, client_host, signals, machines, injector }
     }
@@ -274,7 +275,7 @@ impl World {
 }
 
 /// Starts the users and the API workloads, and runs the final checks after the safety phase.
-async fn run_workloads(context: Context, signals: Rc<Signals>, plan: Plan) {
+async fn run_workloads(context: Context, signals: Rc<Signals>, plan: Plan, root: PathBuf) {
     let Plan { seed, responses, trigger, .. } = plan.clone();
     let _devices = users::start(&context, seed ^ 0x7065_6f70);
     // Only half of the seeds have a webhook, because its deliveries and commits double the run time.
@@ -290,7 +291,7 @@ async fn run_workloads(context: Context, signals: Rc<Signals>, plan: Plan) {
         workloads.push(survey::start(&context, seed ^ 0x7375_7276));
         workloads.push(two_devices::start(&context, seed ^ 0x7477_6f64));
     } else if seed % 2 == 1 {
-        workloads.push(backups::start(&context, &plan, machines.root()));
+        workloads.push(backups::start(&context, &plan, &root));
     }
     workloads.extend(trigger.map(|trigger| triggers::start(&context, trigger, seed ^ 0x7472_6967)));
     workloads.extend(plan.has_cap.then(|| cap::start(&context, seed ^ 0x6361_7073)));

@@ -28,7 +28,7 @@ fn sign_out_outlasts_its_user() {
     sign_out(&mut harness);
     harness.advance(1_000 * DAY);
     assert_eq!(harness.ledger.counts().users, 0, "only a hash remains");
-    harness.ledger = restored(&snapshot_chunks(&harness.ledger));
+    harness.ledger = restored(&snapshot_chunks(&harness.ledger)).unwrap();
     assert!(is_rejected(&mut harness, 499) && is_rejected(&mut harness, 0));
     assert!(!is_rejected(&mut harness, 500));
 }
