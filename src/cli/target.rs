@@ -1,7 +1,7 @@
 //! Selects the node and API key for client commands. Missing options fall back to the local node's configuration and
 //! generated secrets, so no options are needed on the node's machine. Those secrets are sent only to that node.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 
 use anyhow::{anyhow, bail};
@@ -13,6 +13,7 @@ use crate::client::{Api, Claims};
 use crate::config::secrets::{self, Secrets};
 use crate::config::{ApiKey, Config, Role, Secret};
 use crate::node;
+use crate::util::local_address::is_local;
 
 /// Options that locate the local node's configuration and secrets.
 #[derive(Debug, Default, Args)]
@@ -175,18 +176,7 @@ pub(super) fn url_of(config: &Config) -> String {
 fn leads_to(url: &str, listen: SocketAddr) -> bool {
     let addresses = Url::parse(url).ok().and_then(|url| url.socket_addrs(|| None).ok()).unwrap_or_default();
     let is_listener = |address: &SocketAddr| *address == listen || (listen.ip().is_unspecified() && address.port() == listen.port());
-    addresses.iter().any(is_listener) && addresses.iter().all(|address| is_own_address(*address))
-}
-
-/// Returns whether an address belongs to this machine. Connecting a UDP socket selects a route and sends nothing.
-fn is_own_address(address: SocketAddr) -> bool {
-    let source = || {
-        let any: IpAddr = if address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
-        let socket = UdpSocket::bind((any, 0))?;
-        socket.connect(address)?;
-        socket.local_addr()
-    };
-    address.ip().is_loopback() || source().is_ok_and(|source| source.ip() == address.ip())
+    addresses.iter().any(is_listener) && addresses.iter().all(|address| is_local(*address))
 }
 
 /// Returns the least privileged key that grants `need`, ignoring hashed keys.

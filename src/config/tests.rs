@@ -345,7 +345,7 @@ fn risky_settings_produce_advice() {
     let mut reachable = Config::default();
     reachable.http.listen = "10.0.0.1:7400".parse().unwrap();
     reachable.cluster.listen = "10.0.0.1:7401".parse().unwrap();
-    assert_eq!(reachable.advice().len(), 2, "{:?}", reachable.advice());
+    assert!(matches!(&reachable.advice()[..], [advice] if advice.starts_with("http.listen")), "{:?}", reachable.advice());
 }
 
 #[test]

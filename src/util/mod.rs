@@ -6,6 +6,7 @@ pub(crate) mod bundles;
 pub mod clock;
 pub(crate) mod export;
 pub(crate) mod in_flight;
+pub(crate) mod local_address;
 pub(crate) mod outbound;
 pub mod rng;
 pub(crate) mod throttle;

@@ -175,7 +175,8 @@ async fn non_member_with_the_secret_is_rejected() {
     };
     // Node IDs are sequential. An ID a little above the highest known ID may belong to a node that joined while this
     // node was down. A much higher ID cannot.
-    assert_eq!(dial(99).await, 0);
+    // That member then gets the rejection `version`, because this peer does not encrypt its link.
+    assert_eq!(dial(99).await, 4);
     for node in [2_000, 1 << 20, 1 << 40, u64::MAX] {
         assert_eq!(dial(node).await, 1);
     }

@@ -14,6 +14,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("util/bundles", ""),
     ("util/export", ""),
     ("util/in_flight", ""),
+    ("util/local_address", ""),
     ("util/outbound", "util/clock"),
     ("util/throttle", "util/clock"),
     ("runtime", "ledger telemetry util/clock"),
@@ -23,7 +24,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("protocol", "ledger"),
     ("config", "ledger protocol telemetry"),
     ("shard", "ledger interfaces telemetry util/backoff util/clock util/rng util/blocking util/in_flight runtime util/throttle"),
-    ("cluster", "runtime shard session protocol ledger interfaces telemetry util/clock util/rng util/backoff"),
+    ("cluster", "runtime shard session protocol ledger interfaces telemetry util/clock util/rng util/backoff util/local_address"),
     (
         "session",
         "runtime ledger protocol interfaces telemetry telemetry/traces util/clock util/rng util/in_flight util/backoff util/throttle",
@@ -63,7 +64,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "cli",
         "tools/bench tools/demo tools/history tools/local_cluster backup client config node telemetry mutant util/backoff util/clock \
-         util/bundles util/export",
+         util/bundles util/export util/local_address",
     ),
     ("lib", ""),
     ("main", "cli"),

@@ -1524,6 +1524,7 @@ export interface components {
         ClusterAnswer: {
             advice?: string[];
             cluster_id: string;
+            generated_secrets?: string;
             health: components["schemas"]["HealthAnswer"];
             nodes: components["schemas"]["NodeAnswer"][];
             shards: components["schemas"]["ShardAnswer"][];
@@ -3196,6 +3197,15 @@ export interface operations {
                 content?: never;
             };
             403: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: {
                 headers: {
                     "X-Request-Id": components["headers"]["RequestId"];
                     [name: string]: unknown;

@@ -18,11 +18,12 @@ use super::inbox::InboxError;
 use super::joiner_frame::{read, write};
 use super::mismatch::Mismatch;
 use super::rejection::LinkRejection;
-use super::socket::{Duplex, connect, is_here, is_self_connection, tune};
+use super::socket::{Duplex, connect, is_self_connection, tune};
 use super::tls::LinkTls;
 use super::unformed::SETTINGS_REQUEST;
 use crate::interfaces::peers::{NodeId, Service};
 use crate::ledger::model::ids::EdgeId;
+use crate::util::local_address::is_local;
 
 /// The identity and timeouts of a joiner.
 #[derive(Clone, Debug)]
@@ -174,7 +175,7 @@ pub(crate) async fn probe_address(address: &str, config: &JoinerConfig) -> io::R
         Err(JoinerError::Itself { .. }) => ProbeResult::Itself,
         Err(error) => ProbeResult::Nobody { why: error.is_final().then(|| error.to_string()) },
     };
-    let to_probed = async |address: SocketAddr| ProbedAddress { address, is_here: is_here(address), seen: probe_result(address).await };
+    let to_probed = async |address: SocketAddr| ProbedAddress { address, is_here: is_local(address), seen: probe_result(address).await };
     Ok(join_all(addresses.into_iter().map(to_probed)).await)
 }
 

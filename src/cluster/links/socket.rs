@@ -2,7 +2,7 @@
 
 use socket2::{SockRef, TcpKeepalive};
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
+use std::net::SocketAddr;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
@@ -56,14 +56,6 @@ pub(crate) fn is_self_connection(stream: &TcpStream, listening: SocketAddr) -> b
     let [from_ip, to_ip, own_ip] = [from, to, listening].map(|address| address.ip().to_canonical());
     let is_own_ip = if own_ip.is_unspecified() { to_ip == from_ip || to_ip.is_loopback() } else { to_ip == own_ip };
     is_own_ip && to.port() == listening.port()
-}
-
-/// Whether an address belongs to this machine. Sends no packets.
-pub(crate) fn is_here(address: SocketAddr) -> bool {
-    let any: IpAddr = if address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
-    // For a local destination, the kernel picks the same address as the source.
-    let from = UdpSocket::bind((any, 0)).and_then(|socket| socket.connect(address).and_then(|()| socket.local_addr()));
-    address.ip().is_loopback() || from.is_ok_and(|from| from.ip() == address.ip())
 }
 
 /// Sets socket options for latency and failure detection. The link still works if one cannot be set.

@@ -395,7 +395,8 @@ async fn undecryptable_secret_is_reported_and_recovers() {
 }
 
 fn set_rules(node: &FakeNode, version: Version) {
-    node.read.change(|facts| drop(facts.ledger.apply(Command::take_over(Settings { version, ..Settings::default() }), LedgerTime(1))));
+    let takeover = Command::take_over(Settings { version, ..Settings::default() });
+    node.users.shards.lock().unwrap().entry(ShardId(0)).or_default().apply(takeover, LedgerTime(1));
 }
 
 async fn stored_note(node: &FakeNode) -> String {

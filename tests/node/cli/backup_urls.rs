@@ -33,7 +33,7 @@ fn back_up(node: &Node, directory: &Path) -> String {
 fn restore(url: &str) -> CommandOutput {
     let data_dir = tempfile::tempdir().expect("a temporary directory");
     let data_dir = data_dir.path().to_str().expect("a UTF-8 path");
-    run(&["restore", url, "--json"], &[("ENGAGE_CLUSTER__SHARDS", "4"), ("ENGAGE_NODE__DATA_DIR", data_dir)])
+    run(&["restore", url, "--json", "--new-secrets"], &[("ENGAGE_CLUSTER__SHARDS", "4"), ("ENGAGE_NODE__DATA_DIR", data_dir)])
 }
 
 fn backups(directory: &Path) -> Vec<PathBuf> {
@@ -91,7 +91,7 @@ fn restore_skips_a_future_dated_backup_and_mentions_erasures() {
     let future = redate(Path::new(&older), engage::util::clock::wall_ms() + DAY_MS);
     let restored = restore(&url(folder.path()));
     assert_eq!(summary(&restored)["file"], newer);
-    assert!(restored.stderr.contains("dated in the future") && restored.stderr.contains("undoes later erasures"), "{}", restored.stderr);
+    assert!(restored.stderr.contains("dated in the future") && restored.stderr.contains("no later erasures"), "{}", restored.stderr);
 
     std::fs::remove_file(newer).expect("the backup can be removed");
     assert_eq!(restore(&url(folder.path())).code, 1);

@@ -26,7 +26,7 @@ fn back_up(node: &Node, file: &Path, key: &str) -> CommandOutput {
 
 /// Restores into `data_dir`, with the shard count of the test nodes.
 fn restore(file: &Path, data_dir: &Path) -> CommandOutput {
-    run(&["restore", path_str(file)], &[("ENGAGE_CLUSTER__SHARDS", "4"), ("ENGAGE_NODE__DATA_DIR", path_str(data_dir))])
+    run(&["restore", path_str(file), "--new-secrets"], &[("ENGAGE_CLUSTER__SHARDS", "4"), ("ENGAGE_NODE__DATA_DIR", path_str(data_dir))])
 }
 
 /// Gives `user` three deliveries: one completed, one at step two of three, and one only offered.

@@ -102,7 +102,8 @@ async fn responses_survive_backup_and_restore() {
 
     node.kill();
     std::fs::remove_dir_all(&data_dir).unwrap();
-    run(&["restore", file], &[("ENGAGE_CLUSTER__SHARDS", "1"), ("ENGAGE_NODE__DATA_DIR", data_dir.to_str().unwrap())]).succeeds();
+    run(&["restore", file, "--new-secrets"], &[("ENGAGE_CLUSTER__SHARDS", "1"), ("ENGAGE_NODE__DATA_DIR", data_dir.to_str().unwrap())])
+        .succeeds();
     node.start_again();
     assert_eq!(survey.responses().await, responses);
     assert_eq!(history().await, (revisions, summary));
@@ -198,7 +199,7 @@ async fn surviving_disk_restores_everything_in_its_log() {
     assert!(output.code == 0 && output.stderr.contains("may have confirmed more"), "{}", output.stderr);
     assert_eq!(modification_times(&node.data_dir()), before, "the directory is only read");
     std::fs::remove_dir_all(data_dir).unwrap();
-    run(&["restore", file], &[("ENGAGE_CLUSTER__SHARDS", "1"), ("ENGAGE_NODE__DATA_DIR", data_dir)]).succeeds();
+    run(&["restore", file, "--new-secrets"], &[("ENGAGE_CLUSTER__SHARDS", "1"), ("ENGAGE_NODE__DATA_DIR", data_dir)]).succeeds();
     node.start_again();
     assert_eq!(survey.responses().await, responses);
 }

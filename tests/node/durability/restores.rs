@@ -30,7 +30,7 @@ fn restore(node: &Node, file: &Path, options: &[&str]) -> CommandOutput {
 }
 
 async fn is_signed_out(node: &Node, user: &Respondent) -> bool {
-    let ack = json!({"type": "ack", "id": "any", "window": "1", "step": 1});
+    let ack = json!({"type": "ack", "id": "any", "window": "w1", "step": 1});
     let body = json!({"token": user.token(), "device": "phone", "messages": [ack]});
     Api::with_key(node, None).post("/v1/messages", &body).await.text.contains("signed out")
 }
@@ -154,16 +154,18 @@ async fn erasure_stays_pending_until_the_old_data_is_deleted() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("backup");
     let mut node = Node::start(Settings::new().with("privacy.erase_within", "10s"));
-    let api = Api::admin(&node);
-    api.queue_plain("ann", "invoice").await;
+    Api::admin(&node).queue_plain("ann", "invoice").await;
     back_up(&node, &file);
     node.kill();
     restore(&node, &file, &["--set-aside"]).succeeds();
     node.start_again();
-    let problems = async || api.get("/v1/cluster").await.ok(200)["health"]["problems"].to_string();
+    // A connection does not survive a restart.
+    let address = node.address_of();
+    let api = || Api::at(&address, Some(ADMIN_KEY));
+    let problems = async || api().get("/v1/cluster").await.ok(200)["health"]["problems"].to_string();
     assert!(!problems().await.contains("erasure_blocked"), "nobody was erased yet");
 
-    assert_eq!(api.delete("/v1/users/ann").await.status, 204);
+    assert_eq!(api().delete("/v1/users/ann").await.status, 204);
     let old_data = node.data_dir().join("set-aside/1");
     let is_named = async || problems().await.contains(text(&old_data)).then_some(());
     wait::until("the verdict names the folder", is_named).await;
@@ -171,7 +173,7 @@ async fn erasure_stays_pending_until_the_old_data_is_deleted() {
     wait::until("the verdict names the folder after a restart", is_named).await;
     let is_rewritten = || ready(node.log().contains("erased users removed from the data directory").then_some(()));
     wait::until("the node's own files are rewritten", is_rewritten).await;
-    let pending_seconds = async || api.metric("engage_erasure_pending_seconds").await;
+    let pending_seconds = async || api().metric("engage_erasure_pending_seconds").await;
     wait::until("the erasure is still pending", async || (pending_seconds().await > 2.0).then_some(())).await;
     assert!(old_data.join("node.json").exists(), "the old data is never deleted");
 
