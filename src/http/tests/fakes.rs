@@ -39,7 +39,7 @@ pub struct FakeUsers {
     replies: Mutex<VecDeque<Result<Reply, CallError>>>,
     pub received: Mutex<Vec<Command>>,
     /// Ledgers to which shard-level commands are applied.
-    shards: Mutex<BTreeMap<ShardId, Ledger>>,
+    pub shards: Mutex<BTreeMap<ShardId, Ledger>>,
     /// Saved reader positions. They are kept separately because the ledgers above have no outcomes and would not accept
     /// them.
     read_up_to: Mutex<BTreeMap<(ShardId, ReaderName), u64>>,
