@@ -96,7 +96,7 @@ impl Location {
     }
 
     /// Fails if a local directory is missing, which may mean that its volume is not mounted. S3 always passes.
-    pub(super) async fn require_directory(&self) -> Result<(), BackupError> {
+    pub(crate) async fn require_directory(&self) -> Result<(), BackupError> {
         let Location::File(path) = self else { return Ok(()) };
         match fs::metadata(path).await {
             Ok(metadata) if metadata.is_dir() => Ok(()),

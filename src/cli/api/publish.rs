@@ -20,10 +20,10 @@ pub(in crate::cli) struct Publish {
     /// Content to show, as any JSON value
     #[arg(long, allow_hyphen_values = true, value_parser = value_parsers::payload)]
     payload: Box<RawValue>,
-    /// Number of steps [default: 1]
+    /// Number of steps [default: one per question or stop of a built-in view, otherwise 1]
     #[arg(long, value_parser = input::whole::<u8>(1..=100))]
     steps: Option<u8>,
-    /// Ack that settles the delivery [default: shown for one step, completed for several]
+    /// Ack that settles the delivery [default: completed for several steps or a built-in view that asks for input, otherwise shown]
     #[arg(long, value_enum)]
     settle_on: Option<SettleOn>,
     /// Deliver once per user or once per device [default: user]

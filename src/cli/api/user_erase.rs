@@ -52,16 +52,18 @@ impl Erase {
         let mut results = stream::iter(&users).map(erase).buffer_unordered(REQUESTS_MAX);
         let mut display = ProgressDisplay::new();
         let (mut erased, mut invalid) = (0, 0);
+        let mut all_warnings = Vec::new();
         while let Some((user, result)) = results.next().await {
             match result {
                 Ok(warnings) => {
                     erased += 1;
                     for warning in warnings {
                         output::note(format_args!("warning: {}: {}", escape::line(&user), escape::line(&warning)));
+                        all_warnings.push(json!({ "user": user, "warning": warning }));
                     }
                 }
                 // One invalid ID must not keep the other users from being erased.
-                Err(error) if error.status() == Some(400) => {
+                Err(error) if matches!(error.status(), Some(400 | 404)) => {
                     invalid += 1;
                     output::note(format_args!("cannot erase {}: {error}", escape::line(&user)));
                 }
@@ -74,9 +76,10 @@ impl Erase {
         drop(display);
 
         if self.json {
-            output::json(&json!({ "erased": erased, "invalid": invalid }))?;
+            output::json(&json!({ "erased": erased, "invalid": invalid, "warnings": all_warnings }))?;
         } else {
-            output::ignore_broken_pipe(output::data(format!("{} erased", output::count(erased, "user"))))?;
+            let warnings = output::count(all_warnings.len() as u64, "warning");
+            output::ignore_broken_pipe(output::data(format!("{} erased, with {warnings}", output::count(erased, "ID"))))?;
         }
         if invalid > 0 {
             bail!("{} could not be erased; hint: correct those IDs, and run the command again", output::count(invalid, "user"));

@@ -16,6 +16,7 @@ use crate::cli::{escape, output};
 use crate::config::{Config, Storage};
 use crate::node::backup::{self, RestoreError, Restored, Revocation, Summary};
 
+const SKIPPED_REVOCATIONS: &str = "warning: later erasures, response deletions and sign-outs are undone; hint: repeat those that must stay";
 const DATA_DIR_VARIABLE: &str = "ENGAGE_NODE__DATA_DIR";
 
 #[derive(Debug, Args)]
@@ -73,7 +74,7 @@ impl Restore {
             output::count(summary.users, "user"),
             from.cluster_id,
             output::time(from.made_at_ms),
-            repeated.describe(),
+            if self.skip_revocations { SKIPPED_REVOCATIONS.to_owned() } else { repeated.describe() },
             contact_lines(&contacts),
             next(self.config.as_deref(), overridden_dir, &config.cluster_address(config.cluster.listen.port())),
         ));

@@ -22,7 +22,10 @@ pub(super) async fn find(config: &Config, backup: &Location) -> anyhow::Result<B
 async fn read_all(config: &Config, backup: &Location) -> Result<BTreeSet<Revocation>, BackupError> {
     let mut directories = vec![Location::File(config.node.data_dir.clone()), backup.parent()];
     if let Some(url) = &config.backup.url {
-        directories.push(Location::new(url.parse::<BackupUrl>().map_err(BackupError::Url)?)?);
+        let directory = Location::new(url.parse::<BackupUrl>().map_err(BackupError::Url)?)?;
+        // A volume that is not mounted would look like a directory without revocations.
+        directory.require_directory().await?;
+        directories.push(directory);
     }
     directories.dedup_by_key(|directory| directory.to_string());
     let mut found = BTreeSet::new();
@@ -55,10 +58,10 @@ impl Repeated {
 
     pub(super) fn describe(&self) -> String {
         if self.erasures + self.response_deletions + self.sign_outs == 0 {
-            return "no later erasures, response deletions or sign-outs were repeated; hint: if there were any, repeat them once the cluster is running".to_owned();
+            return "found no record of later erasures, response deletions or sign-outs; hint: if there were any, repeat them once the cluster is running".to_owned();
         }
-        let erasures = output::count(self.erasures, "erasure");
+        let erased = output::count(self.erasures, "ID");
         let deletions = output::count(self.response_deletions, "response deletion");
-        format!("repeated {erasures}, {deletions} and {} from after the backup", output::count(self.sign_outs, "sign-out"))
+        format!("repeated the erasure of {erased}, {deletions} and {} from after the backup", output::count(self.sign_outs, "sign-out"))
     }
 }

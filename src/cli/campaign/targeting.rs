@@ -44,7 +44,7 @@ pub(super) struct Targeting {
     /// Time from the last required event to the offer [default: 0s]
     #[arg(long, value_name = "DURATION", requires = "trigger", value_parser = input::span())]
     trigger_delay: Option<Span>,
-    /// If the campaign is not shown within this time, it waits for the next matching event [default: 1h]
+    /// If the campaign is not shown within this time, it waits for the next matching event [default: 1h, or 7d if your backend sent the event and the user is away]
     #[arg(long, value_name = "DURATION", requires = "trigger", value_parser = input::span())]
     trigger_expires: Option<Span>,
 }

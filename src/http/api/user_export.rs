@@ -211,6 +211,15 @@ pub async fn responses(api: web::Data<Api>, campaigns: web::Data<Campaigns>, req
     Ok(document(head, vec![array("responses", sources.responses())], permit))
 }
 
+/// Returns whether anything is stored under an ID.
+pub(super) async fn holds_data(api: &Api, user: &UserId) -> Result<bool, Problem> {
+    let first = api.read.export(user, 0).await?;
+    if first.state.is_some() || !first.outcomes.is_empty() {
+        return Ok(true);
+    }
+    Ok(responses_of(Arc::clone(&api.read), user.clone()).try_next().await?.is_some())
+}
+
 /// Reads the user's state, and checks that there is something to export.
 async fn find(api: &Api, campaigns: &Campaigns, user: &UserId) -> Result<(UserState, Sources), Problem> {
     let first = api.read.export(user, 0).await?;

@@ -24,6 +24,7 @@ use super::delivery_responses::{Deliveries, DeliveryBody, EngagementBody, Event}
 use super::engagement_history;
 use super::merge;
 use super::responses::{Buffered, DeviceBody, UserBody, WindowBody, Withdrawn};
+use super::user_export;
 use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
 use crate::http::request::input::{self, Query};
@@ -86,7 +87,8 @@ pub(super) fn device_body(api: &Api, device: DeviceView) -> DeviceBody {
 ///
 /// Deletes the user's ledger records, replay buffer and responses, including those of merged IDs, and closes the user's
 /// connections. Running nodes remove the data from their files within `privacy.erase_within`. If the ID was merged into
-/// another user, that user loses the ID's answers but is not erased, and `Engage-Warning` names that user.
+/// another user, that user loses the ID's answers but is not erased, and `Engage-Warning` names that user. An ID without
+/// data also gets a warning.
 #[utoipa::path(
     delete, path = "/v1/users/{user}", tag = "users", operation_id = "forgetUser",
     params(schemas::UserPath),
@@ -99,6 +101,11 @@ pub(crate) async fn forget(
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
     let user = input::user(&request)?;
+    // An email address in place of the ID would otherwise look like a finished erasure.
+    if !user_export::holds_data(&api, &user).await? {
+        let warning = "nothing was stored under this ID; hint: unless it was erased before, check that it is the user's exact ID";
+        warnings::warn_in_header(&request, warning.to_owned());
+    }
     // These two come first, because the erasure removes the pointer to the target.
     let target = api.now_known_as(&user).await?;
     campaigns.delete_merged_answers(&user).await.map_err(|error| api.unavailable(error))?;

@@ -8,7 +8,7 @@ use crate::ledger::features::deletion;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::merge::MergeStep;
 use crate::ledger::model::limits::HashKey;
-use crate::ledger::model::{Command, UserId};
+use crate::ledger::model::{Command, Settings, UserId, Version};
 use crate::ledger::responses::ResponseKey;
 use crate::ledger::responses::deletion::{Deletion, Part};
 use crate::ledger::responses::revocation::{Revocation, RevocationKind};
@@ -81,11 +81,17 @@ impl Ledger {
         let affected: BTreeSet<UserId> = all_ids.filter(|id| !kinds_of(id).is_empty()).collect();
 
         let unlink = |(user, other)| Command::Merge { user, other, step: MergeStep::Unlink };
-        let mut commands: Vec<Command> = merge_entries.into_iter().map(unlink).collect();
+        let mut commands: Vec<Command> = self.upgrade_command().into_iter().chain(merge_entries.into_iter().map(unlink)).collect();
         for id in affected {
             commands.extend(kinds_of(&id).iter().filter_map(|kind| self.command_to_repeat(&id, *kind)));
         }
         commands
+    }
+
+    /// An erasure or a deletion raises its shard's rules, so that old messages are skipped. Repeating it must do so too.
+    fn upgrade_command(&self) -> Option<Command> {
+        let can_upgrade = (Version::OLDEST_SERVED..Version::NEWEST).contains(&self.settings.version);
+        can_upgrade.then(|| Command::Upgrade { settings: Settings { version: Version::NEWEST, ..self.settings.clone() } })
     }
 
     fn command_to_repeat(&self, id: &UserId, kind: RevocationKind) -> Option<Command> {

@@ -46,6 +46,10 @@ pub(super) fn read(claims: &Value, rules: &Rules, now_wall_ms: u64) -> Result<Cl
     Ok(Claims { user, device, expires_at_ms, issued_at, tags, access: Access::User })
 }
 
+fn values_of(accepted: &[String]) -> impl Iterator<Item = &String> {
+    accepted.iter().filter(|known| *known != NO_CLAIM)
+}
+
 fn may_be_absent(accepted: &[String]) -> bool {
     accepted.iter().any(|known| known == NO_CLAIM)
 }
@@ -54,7 +58,7 @@ fn check_issuer(issuer: &Value, accepted: &[String]) -> Result<(), TokenError> {
     match issuer {
         _ if accepted.is_empty() => Ok(()),
         // Issuers are often written with and without a trailing slash.
-        Value::String(issuer) if accepted.iter().any(|known| known.trim_end_matches('/') == issuer.trim_end_matches('/')) => Ok(()),
+        Value::String(issuer) if values_of(accepted).any(|known| known.trim_end_matches('/') == issuer.trim_end_matches('/')) => Ok(()),
         Value::String(_) => Err(TokenError::Issuer),
         Value::Null if may_be_absent(accepted) => Ok(()),
         Value::Null => Err(TokenError::Missing { claim: "iss", hint: "set it to a value from auth.issuer" }),
@@ -63,7 +67,7 @@ fn check_issuer(issuer: &Value, accepted: &[String]) -> Result<(), TokenError> {
 }
 
 fn check_audience(audience: &Value, accepted: &[String]) -> Result<(), TokenError> {
-    let is_accepted = |audience: &Value| accepted.iter().any(|known| audience.as_str() == Some(known.as_str()));
+    let is_accepted = |audience: &Value| values_of(accepted).any(|known| audience.as_str() == Some(known.as_str()));
     match audience {
         _ if accepted.is_empty() || one_or_several(audience).iter().any(is_accepted) => Ok(()),
         Value::String(_) | Value::Array(_) => Err(TokenError::Audience),

@@ -154,6 +154,7 @@ fn none_accepts_only_tokens_without_the_claim() {
     assert_eq!(error(json!({"sub": "ann", "exp": 60})), None);
     assert_eq!(error(json!({"sub": "ann", "exp": 60, "iss": "another tenant"})), Some(TokenError::Issuer));
     assert_eq!(error(json!({"sub": "ann", "exp": 60, "aud": "another app"})), Some(TokenError::Audience));
+    assert_eq!(error(json!({"sub": "ann", "exp": 60, "aud": NO_CLAIM})), Some(TokenError::Audience));
 }
 
 #[test]

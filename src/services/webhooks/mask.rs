@@ -6,6 +6,8 @@ use reqwest::Url;
 const MASK: &str = "/…";
 /// [`MASK`] after a URL library has normalised it.
 const ENCODED_MASK: &str = "/%E2%80%A6";
+/// [`MASK`] as someone retypes it.
+const TYPED_MASK: &str = "/...";
 
 /// Returns a URL without its credential.
 pub(super) fn mask(url: &str) -> String {
@@ -14,7 +16,7 @@ pub(super) fn mask(url: &str) -> String {
 
 /// Returns whether a URL has the mask. An edited one counts too, so that it never replaces the real URL.
 pub(super) fn is_masked(url: &str) -> bool {
-    url.contains(MASK) || url.contains(ENCODED_MASK)
+    url.contains(MASK) || url.contains(ENCODED_MASK) || url.ends_with(TYPED_MASK)
 }
 
 /// Returns whether a URL is more than an origin.
@@ -37,6 +39,10 @@ mod tests {
 
     #[test]
     fn edited_mask_is_recognised() {
-        assert!(["https://crm.example/…", "https://crm.example/…?v=2", "https://crm.example/%E2%80%A6"].into_iter().all(is_masked));
+        assert!(
+            ["https://crm.example/…", "https://crm.example/…?v=2", "https://crm.example/%E2%80%A6", "https://crm.example/..."]
+                .into_iter()
+                .all(is_masked)
+        );
     }
 }

@@ -4,7 +4,7 @@ use crate::formats::snapshots::{restored, snapshot_chunks};
 use crate::harness::*;
 use engage::ledger::model::command::Attach;
 use engage::ledger::model::ids::EventName;
-use engage::ledger::model::limits::Settings;
+use engage::ledger::model::limits::{HashKey, Settings};
 use engage::ledger::model::reply::AttachReply;
 use engage::ledger::model::time::LedgerTime;
 use engage::ledger::model::version::Version;
@@ -82,4 +82,19 @@ fn event_from_before_an_erasure_is_skipped_for_90_days() {
     assert!(!is_skipped(&mut harness, Some(erased_at)) && !is_skipped(&mut harness, None));
     harness.advance(2 * DAY);
     assert!(!is_skipped(&mut harness, Some(erased_at - 1)));
+}
+
+#[test]
+fn repeated_erasure_raises_the_rules_of_an_older_backup() {
+    let settings = Settings { hash_key: HashKey([7; 16]), ..Settings::default() };
+    let mut harness = Harness::with_version(Version::OLDEST_SERVED, settings);
+    harness.publish(engagement("a"));
+    let mut backup = harness.ledger.clone();
+    harness.ledger.apply(Command::Forget { user: harness.user.clone() }, LedgerTime(harness.now + 1));
+    let revocations = harness.ledger.take_storage_effects().revocations.into_iter().collect();
+
+    for command in backup.commands_to_repeat(&backup.missed_revocations(&revocations), std::iter::empty()) {
+        backup.apply(command, backup.now());
+    }
+    assert_eq!((backup.counts().users, backup.settings().version), (0, Version::NEWEST));
 }

@@ -159,6 +159,19 @@ async fn command_erases_the_users_in_a_file() {
     let arguments = ["user", "erase", "", "--file", file.path().to_str().unwrap(), "--json", "--url", &common().url(), "--key", ADMIN_KEY];
     let too_long = "x".repeat(1_000);
     let erased = run(&arguments.map(|argument| if argument.is_empty() { &too_long } else { argument }), &[]);
-    assert_eq!((erased.code, serde_json::from_str::<Value>(&erased.stdout).unwrap()), (1, json!({"erased": 2, "invalid": 1})));
+    assert_eq!(
+        (erased.code, serde_json::from_str::<Value>(&erased.stdout).unwrap()),
+        (1, json!({"erased": 2, "invalid": 1, "warnings": []}))
+    );
     assert_eq!(columns(&survey.responses().await, &["user"]), json!([[users[2].id]]));
+}
+
+#[tokio::test]
+async fn erasing_an_id_without_data_warns() {
+    let (api, user) = (Api::admin(common()), fresh("ann"));
+    api.queue_plain(&user, "invoice").await;
+    let erase = || run(&["user", "erase", &user, "--url", &common().url(), "--key", ADMIN_KEY], &[]);
+    assert_eq!(erase().stdout, "1 ID erased, with 0 warnings\n");
+    let again = erase();
+    assert!(again.code == 0 && again.stderr.contains("nothing was stored under this ID"), "{}", again.stderr);
 }

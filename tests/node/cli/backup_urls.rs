@@ -91,7 +91,11 @@ fn restore_skips_a_future_dated_backup_and_mentions_erasures() {
     let future = redate(Path::new(&older), engage::util::clock::wall_ms() + DAY_MS);
     let restored = restore(&url(folder.path()));
     assert_eq!(summary(&restored)["file"], newer);
-    assert!(restored.stderr.contains("dated in the future") && restored.stderr.contains("no later erasures"), "{}", restored.stderr);
+    assert!(
+        restored.stderr.contains("dated in the future") && restored.stderr.contains("no record of later erasures"),
+        "{}",
+        restored.stderr
+    );
 
     std::fs::remove_file(newer).expect("the backup can be removed");
     assert_eq!(restore(&url(folder.path())).code, 1);

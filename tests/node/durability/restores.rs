@@ -144,9 +144,21 @@ async fn damaged_record_stops_the_restore_unless_it_is_skipped() {
     );
     assert!(story.node.data_dir().join("node.json").exists(), "nothing was set aside");
 
-    restore(&story.node, &story.file, &["--set-aside", "--skip-revocations"]).succeeds();
+    let skipped = restore(&story.node, &story.file, &["--set-aside", "--skip-revocations"]);
+    assert!(skipped.code == 0 && skipped.stderr.contains("sign-outs are undone"), "{}", skipped.stderr);
     story.node.start_again();
     assert_eq!(story.survey.responses().await.len(), 3);
+}
+
+#[test]
+fn unmounted_backup_directory_stops_the_restore() {
+    let folder = tempfile::tempdir().unwrap();
+    let (file, data_dir) = (folder.path().join("backup"), folder.path().join("data"));
+    back_up(&Node::start(Settings::new().with("cluster.secret", CLUSTER_SECRET)), &file);
+    let url = format!("file://{}/unmounted", folder.path().display());
+    let environment = [("ENGAGE_CLUSTER__SHARDS", "4"), ("ENGAGE_NODE__DATA_DIR", text(&data_dir)), ("ENGAGE_BACKUP__URL", &url)];
+    let stopped = run(&["restore", text(&file)], &environment);
+    assert!(stopped.code == 1 && stopped.stderr.contains("mount its volume"), "{}", stopped.stderr);
 }
 
 #[tokio::test]

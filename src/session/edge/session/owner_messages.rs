@@ -184,7 +184,7 @@ impl Session {
             // Clients also look for "signed out" in these messages.
             AttachRefused::SignedOut if self.issued_at == 0 => Ending::refused(&Rejection::new(
                 Code::Unauthorized,
-                "the user signed out, and this token has no iat to show that it is newer; hint: add iat to the tokens that you sign",
+                "the user signed out, and this token has no valid iat to show that it is newer; hint: set iat to the time of signing, and check the issuer's clock",
             )),
             AttachRefused::SignedOut => Ending::refused(&Rejection::new(
                 Code::Unauthorized,
