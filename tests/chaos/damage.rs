@@ -168,7 +168,7 @@ async fn images() -> [Image; 2] {
     run(&["backup", file, "--url", &format!("http://{}", first.address.0)], &[("ENGAGE_API_KEY", ADMIN_KEY)]).succeeds();
     let data = node.data();
     let data_dir = data.to_str().expect("a UTF-8 path");
-    run(&["restore", file], &[("ENGAGE_CLUSTER__SHARDS", "4"), ("ENGAGE_NODE__DATA_DIR", data_dir)]).succeeds();
+    run(&["restore", file, "--new-secrets"], &[("ENGAGE_CLUSTER__SHARDS", "4"), ("ENGAGE_NODE__DATA_DIR", data_dir)]).succeeds();
     drop(first);
 
     assert_eq!(node.start(), StartResult::Ready, "{}", node.log());
