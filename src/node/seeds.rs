@@ -29,8 +29,10 @@ use crate::runtime::Runtime;
 use crate::shard::{Home, Identity};
 use crate::util::backoff::Backoff;
 
-/// The timeout of a probe. It is short because a node with data can start without its seeds.
-const HANDSHAKE_TIMEOUT_MS: u64 = 500;
+/// The timeouts of a probe. They are short because a node with data can start without its seeds. The handshake includes
+/// that of TLS, for which a new process first has to seed its random numbers.
+const HANDSHAKE_TIMEOUT_MS: u64 = 1_000;
+const ANSWER_TIMEOUT_MS: u64 = 500;
 /// The backoff between probes while a member is missing.
 const BACKOFF_MIN: Duration = Duration::from_millis(250);
 const BACKOFF_MAX: Duration = Duration::from_secs(10);
@@ -63,7 +65,7 @@ impl Seeds {
     }
 
     fn probe_config(&self) -> JoinerConfig {
-        JoinerConfig { handshake_timeout_ms: HANDSHAKE_TIMEOUT_MS, answer_timeout_ms: HANDSHAKE_TIMEOUT_MS, ..self.joiner.clone() }
+        JoinerConfig { handshake_timeout_ms: HANDSHAKE_TIMEOUT_MS, answer_timeout_ms: ANSWER_TIMEOUT_MS, ..self.joiner.clone() }
     }
 
     /// Returns the addresses for display.
@@ -80,7 +82,7 @@ impl Seeds {
     /// Returns the responding members and the nodes that are still starting. Allows more time for a node that has bound
     /// its port but does not respond yet.
     pub(super) async fn probe(&self) -> (Vec<NodeInfo>, Vec<NodeInfo>) {
-        let joiner = JoinerConfig { answer_timeout_ms: HANDSHAKE_TIMEOUT_MS, ..self.joiner.clone() };
+        let joiner = JoinerConfig { answer_timeout_ms: ANSWER_TIMEOUT_MS, ..self.joiner.clone() };
         let probes = join_all(self.addresses.iter().map(|address| probe_address(address, &joiner))).await;
         let (mut members, mut starting) = (Vec::new(), Vec::new());
         for probe in probes.into_iter().flatten().flatten() {

@@ -17,12 +17,18 @@ fn snapshot_disk(cluster: &mut Cluster, load: &Load, node: usize, into: &Path) {
     load.fault(&cluster.name(node), Fault::Resume);
 }
 
+/// Returns the error with which a node has exited. A handshake that is in flight can still log a line after it.
+fn exit_message(log: &str) -> &str {
+    log.lines().rfind(|line| line.starts_with("engage: ")).unwrap_or_default()
+}
+
 /// Waits until a node exits with an error that contains `cause` and the remedy.
 fn assert_rejected(cluster: &mut Cluster, index: usize, cause: &str) {
     let (status, _) = cluster.member_mut(index).wait_for_exit();
-    let (last_line, log) = (cluster.member(index).log_tail(1), cluster.member(index).log_tail(20));
+    let log = cluster.member(index).log_tail(20);
+    let message = exit_message(&log);
     assert_eq!(status.code(), Some(1), "{log}");
-    assert!(last_line.contains(cause) && last_line.contains("--set-aside"), "{log}");
+    assert!(message.contains(cause) && message.contains("--set-aside"), "{log}");
 }
 
 /// Checks that the first node stays rejected while no peer runs, and that `--set-aside` brings it back.
@@ -170,7 +176,8 @@ async fn forgotten_machine_does_not_stop_a_rolled_back_cluster() {
     let mut assert_turned_away = |cause: &str| {
         forgotten.start(&["serve"]);
         forgotten.wait_for_exit();
-        assert!(forgotten.log_tail(1).contains(cause), "{}", forgotten.log_tail(20));
+        let log = forgotten.log_tail(20);
+        assert!(exit_message(&log).contains(cause), "{log}");
     };
     assert_turned_away("another process with this node's identity");
     cluster.stop(2).await;
