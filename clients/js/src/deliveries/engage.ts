@@ -43,6 +43,8 @@ export const connect: Connect = (options) => {
   const released = new Set<string>();
   const pending: Pending = new Map();
   let said = 0;
+  /** The number of messages that `answerGate` holds. They count as pending, although the device has not got them. */
+  let heldCount = 0;
   let isSeen: boolean | undefined;
   /** The device has no connection that is known to be alive, though it counts as open. */
   let isResting: boolean | undefined;
@@ -177,14 +179,21 @@ export const connect: Connect = (options) => {
     requester.abandon(code);
   };
 
+  const countHeld = (change: number): void => {
+    heldCount += change;
+    engage.pending += change;
+  };
+
   const say = (word: Word, isFinal: boolean, onSaved: () => void): Promise<Confirmed> =>
     new Promise((resolve, reject) => {
       const send = (): void => {
+        countHeld(-1);
         pending.set(++said, [word, resolve, reject, onSaved]);
         if (engage.state.name === "closed") abandon(engage.state.code);
         else tabs?.post({ type: "say", n: said, word });
         refresh();
       };
+      countHeld(1);
       if (answerGate) answerGate.pass(word, isFinal, send);
       else send();
     });
@@ -296,7 +305,7 @@ export const connect: Connect = (options) => {
 
   const setState = ({ state, user, device, pending }: Pick<Status, "state" | "user" | "device" | "pending">): void => {
     const before = JSON.stringify(engage.state);
-    Object.assign(engage, { state, user, device, pending });
+    Object.assign(engage, { state, user, device, pending: pending + heldCount });
     if (state.name === "closed") abandon(state.code);
     if (before !== JSON.stringify(state)) emit("state", state);
     checkRejection(state);

@@ -1,7 +1,7 @@
 /**
  * A survey's draft, and how it merges with the answers on the server.
  */
-import { type Answers, applyAnswers, changedAnswers, copyOf, hasInput } from "./answers.ts";
+import { type Answer, type Answers, applyAnswers, changedAnswers, copyOf, hasInput, isMasked } from "./answers.ts";
 
 /** The state of an unfinished survey, including the input that is not yet acked. */
 export interface Draft {
@@ -42,7 +42,11 @@ export function mergeDraft(draft: Draft | undefined, data: unknown): MergedDraft
   const known = copyOf(given);
   applyAnswers(draft?.input ?? {}, known);
   const isStarted = hasInput(known);
-  const newer = changedAnswers(copyOf(draft?.data), copyOf(data));
+  const before = copyOf(draft?.data);
+  const stored = copyOf(data);
+  // A link gets its own earlier text back as bullets, which is no change.
+  for (const id in before) if (isMasked(stored[id])) stored[id] = before[id] as Answer;
+  const newer = changedAnswers(before, stored);
   const isBehind = Object.keys(newer).some((id) => !(id in given));
   applyAnswers(newer, given, known);
   return { given, known, isStarted, page: isBehind ? undefined : draft?.page };
