@@ -6,6 +6,7 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { build, transform } from "esbuild";
+import { minify } from "oxc-minify";
 import { TARGETS } from "./browsers.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
@@ -63,6 +64,19 @@ async function bundle(source, options = {}) {
 }
 
 /**
+ * Bundles a script, and minifies it again with Oxc, whose choice of names compresses about 5 % better than esbuild's.
+ * @param {string} source A path in src/.
+ * @param {"iife" | "esm"} format
+ * @returns {Promise<string>}
+ */
+async function bundleScript(source, format = "iife") {
+  const options = { module: format === "esm", compress: { target: TARGETS } };
+  const { code, errors } = await minify("bundle.js", await bundle(source, { format }), options);
+  if (errors.length) throw new Error(`cannot minify ${source}: ${errors[0].message}`);
+  return `${code}\n`;
+}
+
+/**
  * Makes `engage-ui.js` valid both as a module and as a classic script, which is how tag managers load it. `export` and
  * `import.meta` are syntax errors in a classic script, so the first line hides them there:
  * - In a module, `await` is an operator and `/0/` is a regular expression, so the rest of the line is code.
@@ -76,7 +90,7 @@ const START = `if(0)await/0/*0;export const{connect,fetchToken,preview,show,star
 
 /** Returns the WebView renderer, whose Content Security Policy allows only its own script and HTTPS images. */
 async function rendererHtml() {
-  const script = (await bundle("webview/main.ts")).trim();
+  const script = (await bundleScript("webview/main.ts")).trim();
   const hash = createHash("sha256").update(script).digest("base64");
   // The base URL is never loaded. It only lets the views parse relative links, which they pass to the host unchanged.
   return `<!doctype html>
@@ -95,15 +109,15 @@ async function rendererHtml() {
  * @returns {Promise<Record<string, string>>}
  */
 export async function buildBundles() {
-  const client = await bundle("index.ts", { format: "esm" });
-  const views = await bundle("ui/script.ts");
-  const picker = await bundle("picker/index.ts", { format: "esm" });
+  const client = await bundleScript("index.ts", "esm");
+  const views = await bundleScript("ui/script.ts");
+  const picker = await bundleScript("picker/index.ts", "esm");
   return {
     "web/generated/engage.js": HEADER + client,
     "web/generated/engage-ui.js": `${HEADER}"use strict";var engageUi={};${views}${START}`,
     "web/generated/engage-picker.js": HEADER + picker,
     "web/generated/survey/index.html": readFileSync(`${root}src/page/index.html`, "utf8"),
-    "web/generated/survey/survey.js": HEADER + (await bundle("page/main.ts")),
+    "web/generated/survey/survey.js": HEADER + (await bundleScript("page/main.ts")),
     "web/generated/survey/survey.css": HEADER + (await bundle("page/survey.css")),
     "clients/webview/engage-webview.html": await rendererHtml(),
   };
