@@ -1,10 +1,12 @@
 //! `/s/api/preview`: the part of a survey that the page shows before a click. It writes nothing, and is the same for
 //! every user.
 
+use std::collections::BTreeMap;
+
 use actix_web::http::header::{CACHE_CONTROL, VARY};
 use actix_web::{HttpRequest, HttpResponse, web};
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value, json};
+use serde_json::value::{RawValue, to_raw_value};
 use utoipa::ToSchema;
 
 use crate::edge::authentication;
@@ -18,6 +20,7 @@ use crate::ledger::personalize;
 use crate::ledger::reads::link::LinkQuery;
 use crate::protocol::client_message::Token;
 use crate::protocol::code::Code;
+use crate::protocol::kinds::languages::Languages;
 use crate::protocol::token::Claims;
 use crate::services::campaigns::{Campaigns, LinkError, is_survey};
 
@@ -25,6 +28,9 @@ use crate::services::campaigns::{Campaigns, LinkError, is_survey};
 const SURVEY_FIELDS: [&str; 5] = ["theme", "title", "text", "lang", "format"];
 /// The fields that are shown before the user has a variant.
 const EXPERIMENT_FIELDS: [&str; 1] = ["theme"];
+
+/// An object whose values stay as they were written, because the order of a text's translations matters.
+type RawObject = BTreeMap<String, Box<RawValue>>;
 
 /// The start of a survey.
 #[derive(Serialize, ToSchema)]
@@ -34,7 +40,7 @@ pub(crate) struct SurveyPreview {
     /// A survey's payload with its theme, title, text and first question. Placeholders show their fallbacks. For a
     /// campaign with variants, it has only the theme, and no question.
     #[schema(value_type = Object)]
-    pub survey: Map<String, Value>,
+    pub survey: RawObject,
 }
 
 /// A link to preview. Unknown fields are ignored.
@@ -119,23 +125,31 @@ fn respond(campaign: &Campaign) -> Result<HttpResponse, Problem> {
 }
 
 /// Returns `None` if the page cannot show the campaign.
-fn first_screen(campaign: &Campaign) -> Option<Map<String, Value>> {
+fn first_screen(campaign: &Campaign) -> Option<RawObject> {
     let spec = campaign.spec();
     let has_variants = !spec.options.variants.is_empty();
     if !has_variants && !is_survey(campaign) {
         return None;
     }
-    let no_values = spec.fallback_values();
-    let mut survey: Map<String, Value> =
-        serde_json::from_slice(&personalize::fill(&spec.engagement.payload, &no_values).0).unwrap_or_default();
-    let mut question = survey.get("questions").and_then(|questions| questions.get(0)?.as_object()).filter(|_| !has_variants).cloned();
+    let payload = personalize::fill(&spec.engagement.payload, &spec.fallback_values());
+    let mut survey: RawObject = serde_json::from_slice(&payload.0).unwrap_or_default();
+    let questions = survey.get("questions").and_then(|questions| serde_json::from_str::<Vec<RawObject>>(questions.get()).ok());
+    let mut question = questions.into_iter().flatten().next().filter(|_| !has_variants);
     if let Some(question) = &mut question {
         question.remove("next");
     }
+    // The text that decides the original language may not be on the first screen.
+    if let Some(original) = Languages::of(&payload.0).original() {
+        survey.insert("lang".to_owned(), to_raw(original));
+    }
     let fields: &[&str] = if has_variants { &EXPERIMENT_FIELDS } else { &SURVEY_FIELDS };
     survey.retain(|name, _| fields.contains(&name.as_str()));
-    survey.extend([("kind".to_owned(), json!("survey")), ("questions".to_owned(), json!(question.as_slice()))]);
+    survey.extend([("kind".to_owned(), to_raw("survey")), ("questions".to_owned(), to_raw(question.as_slice()))]);
     Some(survey)
+}
+
+fn to_raw<T: Serialize + ?Sized>(value: &T) -> Box<RawValue> {
+    to_raw_value(value).expect("strings and raw values serialize")
 }
 
 impl From<LinkError> for Problem {

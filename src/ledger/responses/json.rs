@@ -9,15 +9,15 @@ use serde_json::value::RawValue;
 
 /// A JSON string that is borrowed unless it contains escapes.
 #[derive(Deserialize)]
-pub(super) struct Text<'a>(#[serde(borrow)] pub Cow<'a, str>);
+pub(crate) struct Text<'a>(#[serde(borrow)] pub Cow<'a, str>);
 
 /// Returns the fields of a JSON object in order. Any other value has no fields.
-pub(super) fn fields(json: &[u8]) -> Vec<(Text<'_>, &RawValue)> {
+pub(crate) fn fields(json: &[u8]) -> Vec<(Text<'_>, &RawValue)> {
     serde_json::Deserializer::from_slice(json).deserialize_map(Fields).unwrap_or_default()
 }
 
 /// Returns the value of a field. If the name repeats, the last value wins, as in JavaScript.
-pub(super) fn field<'a>(fields: &[(Text<'a>, &'a RawValue)], name: &str) -> Option<&'a RawValue> {
+pub(crate) fn field<'a>(fields: &[(Text<'a>, &'a RawValue)], name: &str) -> Option<&'a RawValue> {
     fields.iter().rev().find(|(Text(known), _)| known == name).map(|(_, value)| *value)
 }
 

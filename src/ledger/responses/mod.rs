@@ -28,7 +28,7 @@ mod rule_checks;
 pub(crate) mod stops;
 pub mod summary;
 pub(crate) mod topics;
-mod json;
+pub(crate) mod json;
 
 use std::collections::BTreeMap;
 

@@ -136,6 +136,7 @@ fn check_variant(payload: &Payload, spec: &CampaignSpec, link_schemes: &[String]
             reject_first(view.misfits(engagement.steps, engagement.settle_on).into_iter().map(conflict))?;
             warnings.extend(view.loss(engagement.settle_on).map(conflict));
             warnings.extend(kinds::unmatchable(&json));
+            warnings.extend(kinds::languages::country_code_warnings(&payload.0));
         }
         Some(Err(faults)) => reject_first(faults)?,
         None => {}

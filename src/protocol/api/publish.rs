@@ -17,6 +17,7 @@ use crate::ledger::user::state::profile::SPACING_MAX;
 use crate::protocol::duration::{self, DAY};
 use crate::protocol::integers;
 use crate::protocol::json;
+use crate::protocol::kinds::languages::country_code_warnings;
 use crate::protocol::kinds::{self, Fault};
 
 use super::fields::{BodyError, Fields};
@@ -143,7 +144,7 @@ impl Publish {
     pub(crate) fn notice_warnings(&self, link_schemes: &[String]) -> Vec<Fault> {
         let Publish::FireAndForget(notice) = self else { return Vec::new() };
         let meaning = serde_json::from_slice(&notice.payload.0).unwrap_or(Value::Null);
-        let faults = kinds::read(&meaning, link_schemes).and_then(Result::err);
+        let faults = kinds::read(&meaning, link_schemes).map(|read| read.err().unwrap_or_else(|| country_code_warnings(&notice.payload.0)));
         faults.into_iter().flatten().chain(kinds::misspelt(&meaning)).collect()
     }
 
@@ -195,6 +196,7 @@ pub(super) fn engagement_of(
     warnings.extend(kinds::misspelt(&meaning));
     if view.is_some() {
         warnings.extend(kinds::unmatchable(&meaning));
+        warnings.extend(country_code_warnings(&payload.0));
     }
     let is_forever = match fields.text("window").ok().flatten() {
         Some(window) => window == FOREVER,

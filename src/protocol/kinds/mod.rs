@@ -13,6 +13,7 @@ mod message;
 mod pages;
 mod survey;
 mod tour;
+pub(crate) mod languages;
 pub(crate) mod words;
 #[cfg(test)]
 mod tests;

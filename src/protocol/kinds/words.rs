@@ -1,17 +1,17 @@
-//! Puts a built-in view's questions and answers into words, in the payload's own language.
+//! Puts a built-in view's questions and answers into words. The payload comes from
+//! [`super::languages::in_original_language`], so its texts are plain strings.
 
 use serde_json::Value;
 
-/// Returns a text of `payload` that may have translations.
-pub(crate) fn translate(payload: &Value, text: &Value) -> Option<String> {
-    let translation = text.get(payload["lang"].as_str().unwrap_or("en")).or_else(|| text.as_object()?.values().next());
-    translation.unwrap_or(text).as_str().map(str::to_owned)
+/// Returns a text of the payload, or `None` if it is absent.
+pub(crate) fn string(text: &Value) -> Option<String> {
+    text.as_str().map(str::to_owned)
 }
 
 /// Returns the label of a question's choice, or else the value itself.
-pub(crate) fn choice_label(payload: &Value, question: &Value, value: &Value) -> String {
+pub(crate) fn choice_label(question: &Value, value: &Value) -> String {
     let choice = items(&question["choices"]).iter().find(|choice| choice["id"] == *value);
-    choice.and_then(|choice| translate(payload, &choice["text"])).unwrap_or_else(|| plain(value))
+    choice.and_then(|choice| string(&choice["text"])).unwrap_or_else(|| plain(value))
 }
 
 /// Returns the elements of a list, or the single value.

@@ -8,7 +8,8 @@ use crate::ledger::model::engagement::Payload;
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::personalize;
 use crate::ledger::responses::stops::STOPS_ANSWER;
-use crate::protocol::kinds::words::{choice_label, items, plain, translate};
+use crate::protocol::kinds::languages::{Languages, in_original_language};
+use crate::protocol::kinds::words::{choice_label, items, plain, string};
 use crate::protocol::kinds::{PAGE_ANSWER, checklist_items, is_built_in};
 
 /// Further answers are only counted.
@@ -32,13 +33,18 @@ impl Entry {
         // An outcome has no attributes, so texts get their fallbacks.
         let no_values =
             PersonalValues(campaign.iter().flat_map(|campaign| &campaign.options.personalize).map(|name| (name.clone(), None)).collect());
-        let fill = |template: &Payload| serde_json::from_slice::<Value>(&personalize::fill(template, &no_values).0).unwrap_or_default();
-        let payload = campaign.map(|campaign| {
+        let fill = |template: &Payload| in_original_language(&personalize::fill(template, &no_values).0);
+        let template = campaign.map(|campaign| {
             let variant = campaign.options.variants.iter().find(|variant| Some(&variant.id) == outcome.variant.as_ref());
-            fill(variant.and_then(|variant| variant.payload.as_ref()).unwrap_or(&campaign.engagement.payload))
+            variant.and_then(|variant| variant.payload.as_ref()).unwrap_or(&campaign.engagement.payload)
         });
-        let button = reader.button(outcome).map(|text| plain(&fill(&Payload(json!({"text": text}).to_string().into()))["text"]));
-        let payload = payload.unwrap_or_default();
+        let button = reader.button(outcome).zip(template).map(|(seen, template)| {
+            // The ledger keeps a button's translations without their tags and order.
+            let languages = Languages::of(&template.0);
+            let text = languages.original_of_button(seen).unwrap_or(seen);
+            plain(&fill(&Payload(json!({"text": text}).to_string().into()))["text"])
+        });
+        let payload = template.map(fill).unwrap_or_default();
         let mut answers = match reader.answers(outcome) {
             data if outcome.user.is_of_visitor() && is_built_in(&payload) => {
                 label_answers(with_write_ins(reader.valid_answers(outcome), &data, &payload), &payload, button)
@@ -74,18 +80,15 @@ fn label_answers(mut data: Map<String, Value>, payload: &Value, button: Option<S
         let write_in = data.remove(&format!("{id}.other"));
         let label = |value: &Value| match &write_in {
             Some(text) if value == "other" => format!("Other ({})", plain(text)),
-            _ => choice_label(payload, question, value),
+            _ => choice_label(question, value),
         };
         if question["type"] != "info" {
-            answers.push((
-                translate(payload, &question["title"]).unwrap_or(id),
-                items(&answer).iter().map(label).collect::<Vec<_>>().join(", "),
-            ));
+            answers.push((string(&question["title"]).unwrap_or(id), items(&answer).iter().map(label).collect::<Vec<_>>().join(", ")));
         }
     }
     for item in checklist_items(payload) {
         let Some((id, _)) = item["id"].as_str().and_then(|id| data.remove_entry(id)) else { continue };
-        answers.push((translate(payload, &item["text"]).unwrap_or(id), "Done".to_owned()));
+        answers.push((string(&item["text"]).unwrap_or(id), "Done".to_owned()));
     }
     if let Some(text) = button {
         data.remove("button");

@@ -16,6 +16,7 @@ mod feed;
 mod finished;
 mod included;
 mod integers;
+mod languages;
 mod limits;
 mod links;
 mod logouts;

@@ -113,6 +113,18 @@ async fn recorded_stops_are_no_answers() {
 }
 
 #[tokio::test]
+async fn button_is_posted_in_the_original_language() {
+    let (api, channel, path) = (Api::admin(common()), Channel::start().await, format!("/v1/webhooks/{}", fresh("hook")));
+    let payload = r#"{"kind":"modal","title":{"sv":"Hej","de":"Hallo"},"buttons":[{"text":{"sv":"Nej","de":"Nein"}}]}"#;
+    let message = super::languages::start_campaign(payload).await;
+    put(&api, &path, &json!({"url": channel.url, "format": "slack", "campaigns": [message.id]})).await.ok(200);
+    message.respond(&message.user(&fresh("ann")), 1, &json!({"button": 1})).await;
+    let posted = channel.accept().await;
+    assert!(posted["blocks"][0]["text"]["text"].as_str().is_some_and(|text| text.ends_with("Nej")), "{posted}");
+    assert_eq!(api.delete(&path).await.status, 204);
+}
+
+#[tokio::test]
 async fn visitor_cannot_write_own_lines() {
     let (node, channel) = (dedicated(&[("visitors.enabled", "true")]), Channel::start().await);
     let api = Api::admin(&node);

@@ -6,10 +6,14 @@ use rand::RngExt as _;
 
 use crate::ledger::campaign::revisions::Edit;
 use crate::ledger::campaign::{Campaign, CampaignSpec, CampaignState, Change, Fixed};
+use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::protocol::api::campaign;
+use crate::protocol::api::fields::BodyError;
 use crate::protocol::code::Code;
+use crate::protocol::kinds::is_built_in;
+use crate::protocol::kinds::languages::{CountryCode, Languages};
 use crate::services::campaigns::{CampaignError, Campaigns, HOME, PutOutcome};
 use crate::util::clock;
 use crate::util::rng::rng;
@@ -18,6 +22,7 @@ use super::bodies::CampaignBody;
 use super::definition::Definition;
 use super::history::{entity_tag, precondition};
 use super::put_warnings::PutWarnings;
+use super::view_warnings::payloads_of;
 use super::{Size, read, to_problem};
 use crate::http::middleware::audit;
 use crate::http::middleware::auth::Caller;
@@ -65,6 +70,7 @@ pub async fn put(
         before => Some(before.map_err(|error| to_problem(&api, error))?),
     };
     let edited = before.as_ref().filter(|before| !before.campaign.is_deleted());
+    check_country_codes(&spec, edited.map(|before| before.campaign.spec()))?;
     if let Some(before) = edited {
         campaign::inherit_tuning(&body, &mut spec, before.campaign.spec());
         check_restart(&body, &before.campaign, &spec)
@@ -99,6 +105,23 @@ pub async fn put(
     }
     let body = CampaignBody::new(saved.view, &storage);
     Ok(response.json(CampaignBody { dry_run: (run == Run::Dry).then_some(true), ..body }))
+}
+
+/// Rejects a country code that a built-in view uses as a language. A code that the stored campaign already has is only
+/// a warning, so that the campaign can still be edited.
+fn check_country_codes(spec: &CampaignSpec, stored: Option<&CampaignSpec>) -> Result<(), BodyError> {
+    let known: Vec<CountryCode> = stored.into_iter().flat_map(CampaignSpec::payloads).flat_map(country_codes).collect();
+    for (path, payload) in payloads_of(spec) {
+        if let Some(code) = country_codes(payload).into_iter().find(|code| known.iter().all(|known| known.tag != code.tag)) {
+            return Err(BodyError::bad(code.fault.field, code.fault.must).under(&path));
+        }
+    }
+    Ok(())
+}
+
+fn country_codes(Payload(payload): &Payload) -> Vec<CountryCode> {
+    let is_view = serde_json::from_slice::<serde_json::Value>(payload).is_ok_and(|payload| is_built_in(&payload));
+    if is_view { Languages::of(payload).country_codes() } else { Vec::new() }
 }
 
 /// Rejects an edit that would restart an ended campaign only because it omits the limit that ended it.
@@ -144,4 +167,25 @@ pub(crate) async fn launch(api: web::Data<Api>, campaigns: web::Data<Campaigns>,
 
 fn author(request: &HttpRequest) -> String {
     request.extensions().get::<Caller>().map(|caller| caller.name.clone()).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::{campaign, check_country_codes};
+    use crate::ledger::model::ids::EngagementId;
+
+    #[test]
+    fn stored_country_code_does_not_block_an_edit() {
+        let id = EngagementId::parse("hello").expect("the ID is valid");
+        let spec = |tag: &str, text: &str| {
+            let body = json!({"audience": "everyone", "engagement": {"payload": {"kind": "banner", "title": {"en": "Hi", tag: text}}}});
+            campaign::read(body.to_string().as_bytes(), &id, &[]).expect("the body is valid").0
+        };
+        let stored = spec("ua", "before");
+        assert!(check_country_codes(&spec("ua", "after"), Some(&stored)).is_ok());
+        assert!(check_country_codes(&spec("jp", "after"), Some(&stored)).is_err());
+        assert!(check_country_codes(&stored, None).is_err());
+    }
 }

@@ -74,7 +74,7 @@ fn unopenable_warnings(path: &str, payload: &Payload) -> Vec<Fault> {
 }
 
 /// Returns each payload with the path of the engagement or variant that has it.
-fn payloads_of(spec: &CampaignSpec) -> impl Iterator<Item = (String, &Payload)> {
+pub(super) fn payloads_of(spec: &CampaignSpec) -> impl Iterator<Item = (String, &Payload)> {
     let variants = spec.options.variants.iter().enumerate();
     let variants = variants.filter_map(|(index, variant)| Some((format!("variants[{index}]"), variant.payload.as_ref()?)));
     std::iter::once(("engagement".to_owned(), &spec.engagement.payload)).chain(variants)

@@ -9,7 +9,8 @@ use crate::ledger::campaign::revisions::Revision;
 use crate::ledger::personalize;
 use crate::ledger::responses::question_map::{Origin, QuestionMap};
 use crate::protocol::kinds::checklist_items;
-use crate::protocol::kinds::words::{items, translate};
+use crate::protocol::kinds::languages::in_original_language;
+use crate::protocol::kinds::words::{items, string};
 
 /// The newest words of one question.
 pub(super) struct Wording {
@@ -29,7 +30,7 @@ pub(super) fn collect(map: &QuestionMap, revisions: &[Arc<Revision>]) -> BTreeMa
         let no_values = spec.fallback_values();
         let variants = spec.options.variants.iter().filter_map(|variant| Some((Some(&variant.id), variant.payload.as_ref()?)));
         for (variant, payload) in std::iter::once((None, &spec.engagement.payload)).chain(variants) {
-            let payload = serde_json::from_slice(&personalize::fill(payload, &no_values).0).unwrap_or_default();
+            let payload = in_original_language(&personalize::fill(payload, &no_values).0);
             let origin = Origin::new(*revision, variant.cloned());
             for (Question { id, title, labels }, number) in questions_of(&payload).into_iter().zip(1..) {
                 let keys = map.keys_of(&origin, id);
@@ -73,13 +74,13 @@ struct Question<'a> {
 }
 
 fn questions_of(payload: &Value) -> Vec<Question<'_>> {
-    let text_of = |item: &Value| translate(payload, &item["text"]);
+    let text_of = |item: &Value| string(&item["text"]);
     if let Some(buttons) = payload["buttons"].as_array() {
         let labels = buttons.iter().zip(1_u32..).filter_map(|(button, number)| Some((number.to_string(), text_of(button)?)));
         return vec![Question { id: "button", title: "Button".to_owned(), labels: labels.collect() }];
     }
     let questions = items(&payload["questions"]).iter().chain(checklist_items(payload)).filter_map(|question| {
-        let title = translate(payload, &question["title"]).or_else(|| text_of(question))?;
+        let title = string(&question["title"]).or_else(|| text_of(question))?;
         let labels = items(&question["choices"]).iter().filter_map(|choice| Some((choice["id"].as_str()?.to_owned(), text_of(choice)?)));
         Some(Question { id: question["id"].as_str()?, title, labels: labels.collect() })
     });
