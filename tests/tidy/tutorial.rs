@@ -1,4 +1,4 @@
-//! Runs the commands of the cluster page and two guides, and compares their output with the pages.
+//! Runs the commands of the cluster page and three guides, and compares their output with the pages.
 //!
 //! Between `<!-- walk -->` and `<!-- /walk -->`, each code block tagged `console N` runs in terminal N:
 //!
@@ -40,6 +40,11 @@ fn targeting_guide_output_matches_the_page() {
 #[test]
 fn experiments_guide_output_matches_the_page() {
     run_page("docs/guides/experiments.md");
+}
+
+#[test]
+fn offline_recovery_guide_output_matches_the_page() {
+    run_page("docs/guides/offline-recovery.md");
 }
 
 fn run_page(path: &str) {
