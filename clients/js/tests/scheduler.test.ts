@@ -3,92 +3,10 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Facts, Kind, Slot, ViewFacts } from "../src/scheduler/facts.ts";
-import { NO_MEMORY } from "../src/scheduler/memory.ts";
-import { schedule } from "../src/scheduler/schedule.ts";
+import type { ViewFacts } from "../src/scheduler/facts.ts";
+import { Page, URGENT } from "./lib/page.ts";
 
-const SLOTS: Record<Kind, Slot> = { banner: "top", toast: "corner", modal: "center", survey: "corner", tour: "center", checklist: "checklist" };
-const URGENT = { isUrgent: true, priority: 100 };
-
-type Changeable<T> = { -readonly [Name in keyof T]: T[Name] };
-
-/** A page that applies every plan. It calls the scheduler only after a change, and when the scheduler has asked for it. */
-class Page {
-  readonly facts: Changeable<Omit<Facts, "views">> = {
-    ...{ now: 0, layout: "slots", isConnected: true, freshness: "confirmed", sleepCount: 0, isSignedOut: false, isVisible: true },
-    ...{ isTyping: false, lastKeyAt: -Infinity, lastTapAt: -Infinity },
-  };
-  private readonly views = new Map<string, Changeable<ViewFacts>>();
-  private readonly names: string[] = [];
-  private memory = NO_MEMORY;
-  private askAt = Infinity;
-  /** The actions other than `open` and `hide`, such as "ack tip". */
-  readonly log: string[] = [];
-
-  get screen(): string[] {
-    return [...this.views].filter(([, view]) => view.presence === "visible").map(([name]) => name);
-  }
-
-  add(name: string, kind: Kind, facts: Partial<ViewFacts> = {}): this {
-    const settlesWhenShown = kind !== "survey" && kind !== "tour";
-    this.views.set(name, {
-      ...{ id: this.names.push(name) - 1, source: "delivery", kind, slot: SLOTS[kind], priority: 0, requestRank: undefined },
-      ...{ isUrgent: false, isTest: false, usesCap: false, settlesWhenShown, isSettled: false, isResumed: false, isBegun: false },
-      ...{ delayLeftMs: 0, endsInMs: Infinity, ttlLeftMs: Infinity, opensWithinMs: Infinity },
-      ...{ presence: "closed", wasSeen: false, isFinished: false, isAllowed: true, hasPlace: true, isBlocked: false },
-      ...{ awaitsGrant: false, isExpected: false, hasFocus: false, hasPointer: false, wasActedOn: false },
-      ...facts,
-    });
-    return this.run();
-  }
-
-  change(name: string, facts: Partial<ViewFacts>): this {
-    Object.assign(this.views.get(name) as object, facts);
-    return this.run();
-  }
-
-  set(facts: Partial<Facts>): this {
-    Object.assign(this.facts, facts);
-    return this.run();
-  }
-
-  remove(name: string): this {
-    this.views.delete(name);
-    return this.run();
-  }
-
-  wait(ms: number): this {
-    const end = this.facts.now + ms;
-    while (this.facts.now < end) {
-      const stepMs = Math.min(this.askAt, end) - this.facts.now;
-      this.facts.now += stepMs;
-      for (const view of this.views.values()) {
-        view.ttlLeftMs -= stepMs;
-        view.opensWithinMs -= stepMs;
-      }
-      if (this.facts.now === this.askAt) this.run();
-    }
-    return this;
-  }
-
-  private run(): this {
-    const plan = schedule({ ...this.facts, views: [...this.views.values()] }, this.memory);
-    this.memory = plan.memory;
-    this.askAt = this.facts.now + plan.askAgainInMs;
-    const update = (id: number, facts: Partial<ViewFacts>) => Object.assign(this.views.get(this.names[id] as string) as object, facts);
-    for (const action of plan.actions) {
-      const name = this.names[action.id] as string;
-      if (action.type === "open") {
-        for (const id of action.hides) update(id, { presence: "closed" });
-        for (const id of action.closes) this.views.delete(this.names[id] as string);
-        update(action.id, { presence: "visible", wasSeen: true });
-      } else if (action.type === "hide") update(action.id, { presence: "closed" });
-      else this.log.push(`${action.type} ${name}`);
-      if (action.type === "close") this.views.delete(name);
-    }
-    return plan.actions.some(({ type }) => type === "open") ? this.run() : this;
-  }
-}
+const PROMPT = { ...URGENT, settlesWhenShown: false };
 
 test("each slot has one view, and nothing opens beside a centered one", () => {
   const page = new Page().add("news", "banner").add("nps", "survey").add("tip", "toast").add("offer", "modal").add("start", "checklist");
@@ -152,12 +70,21 @@ test("S3: an open urgent view waits after a sleep, but not after an app switch",
   assert.deepEqual(page.set({ freshness: "confirmed" }).screen, ["news", "pay"]);
 });
 
+test("S3: a restored page keeps only what no later page can have changed", () => {
+  const screenAfter = (restore: "direct" | "later_page"): string[] => {
+    const page = new Page().add("terms", "banner", { settlesWhenShown: false }).add("begun", "survey", { isBegun: true });
+    page.add("read", "toast", { slot: "bottom", isSettled: true }).add("pay", "modal", PROMPT);
+    return page.set({ restore }).screen;
+  };
+  assert.deepEqual([screenAfter("direct"), screenAfter("later_page")], [["terms", "begun"], ["begun"]]);
+});
+
 test("S3: a sign-out removes notices", () => {
   assert.deepEqual(new Page().add("code", "toast", { source: "notice" }).set({ isSignedOut: true }).screen, []);
 });
 
 test("S4: an urgent view opens over any other view and while the user types, and the other view returns", () => {
-  for (const other of [{}, { requestRank: 1 }, { isTest: true }, { hasFocus: true }, { priority: 100 }]) {
+  for (const other of [{}, { requestOrder: 1 }, { isTest: true }, { priority: 100 }]) {
     for (const kind of ["tour", "modal", "survey"] as const) {
       for (const urgentKind of ["toast", "modal"] as const) {
         const page = new Page().add("other", kind, other).set({ isTyping: true }).add("urgent", urgentKind, URGENT).wait(60_000);
@@ -183,9 +110,47 @@ test("S4: an urgent view waits for another until that has settled and was read",
 });
 
 test("S4: a request displaces an urgent view that the user has seen", () => {
-  const page = new Page().add("pay", "toast", { ...URGENT, settlesWhenShown: false }).wait(100).add("help", "survey", { requestRank: 1 });
+  const page = new Page().add("pay", "toast", { ...URGENT, settlesWhenShown: false }).wait(100).add("help", "survey", { requestOrder: 1 });
   assert.deepEqual(page.wait(10_000).screen, ["help"]);
   assert.deepEqual(page.remove("help").screen, ["pay"]);
+});
+
+test("S4: a repeated request displaces an urgent view again", () => {
+  const page = new Page().add("help", "survey", { requestOrder: 0 }).add("pay", "toast", PROMPT);
+  assert.deepEqual(page.change("help", { requestOrder: 1 }).screen, ["pay"]);
+  assert.deepEqual(page.change("help", { repeatedRequests: 1 }).screen, ["help"]);
+});
+
+test("S4: an urgent message opens beside the survey that has the focus", () => {
+  for (const slot of ["corner", "center", "top"] as const) {
+    for (const kind of ["toast", "banner"] as const) {
+      const page = new Page().add("nps", "survey", { slot, hasFocus: true, typedAt: 0 }).add("pay", kind, PROMPT);
+      assert.deepEqual(page.screen, ["nps", "pay"]);
+      assert.ok(!page.log.includes("focus pay"));
+    }
+  }
+});
+
+test("S4: without room, an urgent view waits for a pause, for five seconds at most, and takes the focus", () => {
+  for (const [kind, facts] of [["toast", { isCramped: true }], ["survey", {}]] as const) {
+    const openedAt = (typesUntil: number): number => {
+      const page = new Page().add("nps", "survey", { hasFocus: true, typedAt: 0 }).add("pay", kind, { ...PROMPT, ...facts });
+      while (!page.screen.includes("pay")) {
+        if (page.facts.now <= typesUntil) page.change("nps", { typedAt: page.facts.now });
+        page.wait(500);
+      }
+      assert.deepEqual([page.screen, page.log.includes("focus pay")], [["pay"], true]);
+      return page.facts.now;
+    };
+    assert.deepEqual([openedAt(0), openedAt(1000), openedAt(60_000)], [2000, 3000, 5000]);
+  }
+});
+
+test("S4: text outside an urgent view locks it again", () => {
+  const page = new Page().add("pay", "modal", PROMPT).wait(6000).set({ lastKeyAt: 6000 });
+  assert.deepEqual(page.log, ["ack pay", "unlock pay"]);
+  assert.deepEqual(page.change("pay", { strayTextAt: 6000 }).wait(999).log.slice(2), ["lock pay"]);
+  assert.deepEqual(page.wait(1).log.slice(2), ["lock pay", "unlock pay"]);
 });
 
 test("S4: keys keep an urgent view locked, and taps do for five seconds", () => {
@@ -220,4 +185,30 @@ test("S5: the end of its lifetime stops a new view, but not one on screen", () =
   const page = new Page().add("one", "survey", { opensWithinMs: 5000 }).add("two", "survey", { opensWithinMs: 5000 });
   assert.deepEqual(page.wait(6000).screen, ["one"]);
   assert.deepEqual(page.remove("one").screen, []);
+});
+
+test("S7: a prompt, a request and a second urgent toast settle, the latest first", () => {
+  const page = new Page().add("pay", "toast", PROMPT).wait(1000).add("help", "survey", { requestOrder: 1 }).add("code", "toast", URGENT);
+  assert.deepEqual(page.wait(60_000).screen, ["code"]);
+  assert.deepEqual(page.remove("code").screen, ["help"]);
+  assert.deepEqual(page.remove("help").screen, ["pay"]);
+});
+
+test("S7: a request does not let a queued urgent view jump the queue", () => {
+  const page = new Page().add("one", "toast", PROMPT).add("two", "toast", PROMPT).add("help", "survey", { requestOrder: 2 });
+  assert.deepEqual(page.wait(60_000).screen, ["help"]);
+  assert.deepEqual(page.remove("help").screen, ["one"]);
+  assert.deepEqual(page.remove("one").screen, ["two"]);
+});
+
+test("S7: an urgent view that waits for its page neither blocks nor displaces a later one", () => {
+  const page = new Page().add("one", "toast", { ...PROMPT, hasPlace: false }).add("two", "toast", PROMPT);
+  assert.deepEqual(page.change("one", { hasPlace: true }).screen, ["two"]);
+});
+
+test("S7: the toast about a failed request displaces a requested view, but no later prompt", () => {
+  const result = { source: "request_result", requestOrder: -1 } as const;
+  const requested = () => new Page().add("help", "survey", { requestOrder: 0 });
+  assert.deepEqual(requested().add("sorry", "toast", result).screen, ["sorry"]);
+  assert.deepEqual(requested().add("pay", "toast", PROMPT).add("sorry", "toast", result).screen, ["pay"]);
 });

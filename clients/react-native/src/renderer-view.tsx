@@ -2,7 +2,7 @@
  * Hosts the WebView renderer for one view: lays it out, relays bridge messages, and replaces a WebView that has died.
  */
 import { type ReactNode, useCallback, useContext, useEffect, useRef, useState } from "react";
-import { AccessibilityInfo, BackHandler, KeyboardAvoidingView, Linking, Platform, StyleSheet, useColorScheme, useWindowDimensions, View } from "react-native";
+import { AccessibilityInfo, BackHandler, KeyboardAvoidingView, Linking, Platform, StyleSheet, TextInput, useColorScheme, useWindowDimensions, View } from "react-native";
 import { initialWindowMetrics, SafeAreaInsetsContext } from "react-native-safe-area-context";
 import { WebView } from "react-native-webview";
 import { failure } from "../../js/src/platform/error.ts";
@@ -62,6 +62,11 @@ export function RendererView(props: RendererOptions & { readonly view: OpenView 
   );
 
   useEffect(() => {
+    // A user who has moved on to the app's field keeps typing there.
+    if (view.takesFocus() && !TextInput.State.currentlyFocusedInput()) webView.current?.requestFocus?.();
+  }, [view]);
+
+  useEffect(() => {
     if (size) return undefined;
     const timer = setTimeout(() => restart("the WebView did not start"), START_MS);
     return () => clearTimeout(timer);
@@ -92,9 +97,9 @@ export function RendererView(props: RendererOptions & { readonly view: OpenView 
     const { id, window, payload, revision, nextStep: step, steps, settleOn: settle_on, data, urgent } = subject;
     bridge.send({ type: "offer", id, window, payload, revision, step, steps, settle_on, data, draft: view.draft(), reports_saved: true, urgent, locked: urgent });
     isLocked.current = !!urgent;
-    view.onUnlock(() => {
-      isLocked.current = false;
-      bridge.send({ type: "unlock", id, window });
+    view.onLockChange((next) => {
+      isLocked.current = next;
+      bridge.send({ type: next ? "lock" : "unlock", id, window });
     });
     let overrules: true | undefined;
     const stops = [

@@ -9,13 +9,14 @@ import { keyOf } from "../../js/src/protocol/wire.ts";
 import type { Facts, Presence, ViewFacts, ViewId } from "../../js/src/scheduler/facts.ts";
 import type { Action } from "../../js/src/scheduler/plan.ts";
 import type { Delivery, Notice } from "../../js/src/types.ts";
-import { type Payload, slotOf } from "../../js/src/ui/content/payload.ts";
+import { canDraw, type Payload, slotOf } from "../../js/src/ui/content/payload.ts";
 import { hasInput } from "../../js/src/ui/drafts/answers.ts";
 import { openEntry, userOf } from "../../js/src/ui/drafts/draft-list.ts";
+import { createAttempts } from "../../js/src/ui/queue/attempts.ts";
 import { countDelay } from "../../js/src/ui/queue/delay.ts";
 import { describeClient, describeDelivery } from "../../js/src/ui/queue/describe.ts";
 import { asDelivery } from "../../js/src/ui/queue/notice.ts";
-import { requestNotice } from "../../js/src/ui/queue/request-notice.ts";
+import { isRequestNotice, requestNotice, type RequestOutcome } from "../../js/src/ui/queue/request-notice.ts";
 import { createRunner, type Setbacks } from "../../js/src/ui/queue/runner.ts";
 import { type Draft, isRenderable, type ViewEvent } from "../../js/src/webview/bridge.ts";
 import type { Drafts } from "./drafts.ts";
@@ -33,8 +34,10 @@ export interface OpenView {
   apply(event: ViewEvent): void;
   /** Reports whether the view hides for the app's keyboard. That time does not count as seen. */
   setYielding(isYielding: boolean): void;
-  /** Sets the function that unlocks the controls of an urgent view. */
-  onUnlock(listener: () => void): void;
+  /** Sets the function that locks and unlocks the controls of an urgent view. */
+  onLockChange(listener: (isLocked: boolean) => void): void;
+  /** Whether the view has replaced a survey in which the user was typing. It must then swallow further keys. */
+  takesFocus(): boolean;
   /** Closes the view without an ack. It is tried again on the next screen, or when the app returns. */
   abandon(): void;
   /** Acts like the close button, without the renderer. */
@@ -62,7 +65,10 @@ interface Entry {
 interface Opening {
   readonly entry: Entry;
   isYielding?: boolean;
-  unlock?(): void;
+  takesFocus?: boolean;
+  typedAt?: number;
+  strayTextAt?: number;
+  setLocked?(isLocked: boolean): void;
 }
 
 /** A message that settles when shown is acked before these. */
@@ -84,6 +90,7 @@ export function createViewQueue(
   let lastTapAt = -Infinity;
   const notices = new Set<Delivery>();
   let isStopped = false;
+  const attempts = createAttempts(() => !isStopped && engage.isVisible());
 
   const find = (id: ViewId): Entry | undefined => entries.find((entry) => entry.id === id);
 
@@ -101,6 +108,8 @@ export function createViewQueue(
 
   /** Follows the client's deliveries. A thank-you message outlives its delivery, but not its user. */
   const updateEntries = (): void => {
+    // The app draws its own payloads.
+    for (const { id, payload } of engage.deliveries) if (!canDraw(payload)) attempts.appeared(id);
     entries = [...engage.deliveries, ...notices].filter(({ payload }) => isRenderable(payload)).map(entryOf);
     if (!current) return;
     const { entry } = current;
@@ -117,6 +126,8 @@ export function createViewQueue(
     const hasPlace = belongsOn(subject, screen);
     countDelay(subject, hasPlace, engage.isVisible());
     const facts = describeDelivery(engage, subject);
+    const opening = current?.entry === entry ? current : undefined;
+    if (presence === "visible" && !isFinished) attempts.appeared(subject.id);
     return {
       ...facts,
       id,
@@ -128,8 +139,12 @@ export function createViewQueue(
       hasPlace,
       isBlocked: !drafts.isLoaded(),
       awaitsGrant: awaitingGrant.has(id),
-      isExpected: false,
-      hasFocus: false,
+      isExpected: attempts.isWaiting(subject.id),
+      wantsFocus: false,
+      isCramped: false,
+      typedAt: opening?.typedAt ?? -Infinity,
+      strayTextAt: opening?.strayTextAt ?? -Infinity,
+      hasFocus: opening?.typedAt !== undefined,
       hasPointer: false,
     };
   };
@@ -190,11 +205,19 @@ export function createViewQueue(
           if (event.kind === "key") lastKeyAt = performance.now();
           else lastTapAt = performance.now();
           engage.noteInput?.();
+          if (event.text) {
+            opening.strayTextAt = lastKeyAt;
+            runner.run();
+          }
           break;
         case "step":
           void subject.step(event.step, event.data);
           break;
         case "draft":
+          // The renderer also repeats a draft that it has restored.
+          if (hasInput(event.draft.input) && JSON.stringify(event.draft.input) !== JSON.stringify(draft.read()?.input)) {
+            opening.typedAt = performance.now();
+          }
           // A message that crosses a withdrawal must not store the draft again.
           if (engage.deliveries.includes(subject)) draft.write(event.draft);
           if (hasInput(event.draft.input)) {
@@ -210,7 +233,7 @@ export function createViewQueue(
           if (event.type === "complete") draft.write();
           break;
         case "request":
-          void openCampaign(event.campaign);
+          attempts.start(event.campaign, requestCampaign(event.campaign), reportRequest);
           break;
         case "closed":
           end("close");
@@ -236,9 +259,10 @@ export function createViewQueue(
         opening.isYielding = isYielding;
         runner.run();
       },
-      onUnlock(listener) {
-        opening.unlock = listener;
+      onLockChange(listener) {
+        opening.setLocked = listener;
       },
+      takesFocus: () => !!opening.takesFocus,
     });
   };
 
@@ -263,8 +287,12 @@ export function createViewQueue(
       case "ack":
         void subject.shown();
         break;
+      case "lock":
       case "unlock":
-        current?.unlock?.();
+        current?.setLocked?.(action.type === "lock");
+        break;
+      case "focus":
+        if (current) current.takesFocus = true;
         break;
       case "defer":
         subject.defer();
@@ -283,12 +311,16 @@ export function createViewQueue(
     update();
   };
 
-  /** Tells the user if the campaign does not open. */
-  const openCampaign = async (id: string): Promise<void> => {
-    const outcome = await engage.request(id).catch(() => "error" as const);
-    if (outcome === "offered" || isStopped) return;
-    const subject = requestNotice(outcome, [language() ?? Intl.DateTimeFormat().resolvedOptions().locale], () => notices.delete(subject));
-    notices.add(subject);
+  const requestCampaign = (id: string): Promise<RequestOutcome> => engage.request(id).catch(() => "error");
+
+  /** Tells the user if a requested campaign does not open, and removes that toast if it opens after all. */
+  const reportRequest = (outcome: RequestOutcome): void => {
+    if (isStopped) return;
+    for (const notice of notices) if (isRequestNotice(notice)) notices.delete(notice);
+    if (outcome !== "offered") {
+      const subject = requestNotice(outcome, [language() ?? Intl.DateTimeFormat().resolvedOptions().locale], () => notices.delete(subject));
+      notices.add(subject);
+    }
     update();
   };
 

@@ -33,12 +33,13 @@ function mockRenderer() {
 
     injectJavaScript(script) {
       const message = JSON.parse(JSON.parse(/\((.*)\)/.exec(script)[1]));
-      if (message.type === "unlock") this.isLocked = false;
+      if (message.type === "lock" || message.type === "unlock") this.isLocked = message.type === "lock";
       if (message.type !== "offer") return;
-      Object.assign(this, { offer: message, isLocked: !!message.locked, hasInput: !!message.draft?.input.one });
+      Object.assign(this, { offer: message, isLocked: !!message.locked, text: message.draft?.input.one ?? "" });
       Promise.resolve().then(() => {
         this.post({ type: "size", slot: "center", height: 100, closable: true });
         this.post({ type: "shown", title: message.id });
+        if (message.draft) this.post({ type: "draft", draft: message.draft });
       });
     }
 
@@ -46,9 +47,11 @@ function mockRenderer() {
       const { steps, step, payload } = this.offer;
       if (action === "tap" || action === "key") {
         if (this.isLocked) this.post({ type: "input", kind: action });
+      } else if (action === "text") {
+        if (this.offer.urgent) this.post({ type: "input", kind: "key", text: true });
       } else if (action === "type") {
-        this.hasInput = true;
-        this.post({ type: "draft", draft: { step, data: null, input: { one: "text" } } });
+        this.text += "text";
+        this.post({ type: "draft", draft: { step, data: null, input: { one: this.text } } });
       } else if (!this.isLocked) {
         if (!this.isThanking) this.post(action === "answer" ? { type: "complete", step: steps } : { type: "dismiss", step: step - 1 });
         this.isThanking = action === "answer" && payload.kind === "survey";
@@ -215,7 +218,7 @@ async function play(steps) {
       const [[name, value]] = Object.entries(step);
       if (name === "expect") {
         const view = Renderer.current;
-        const seen = { view: view?.offer?.id ?? null, locked: view?.isLocked, has_input: view?.hasInput, acked: [...server.acked] };
+        const seen = { view: view?.offer?.id ?? null, locked: view?.isLocked, has_input: !!view?.text, acked: [...server.acked] };
         expect({ index, ...seen }).toMatchObject({ index, ...value });
       } else if (name === "wait") await wait(value);
       else await act(async () => void actions[name](value));

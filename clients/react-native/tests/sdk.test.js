@@ -495,6 +495,14 @@ test("a button whose campaign does not open shows a toast in the app's language"
   await app.showing("Das ist gerade nicht verfügbar.");
 });
 
+test("a button whose campaign is offered, but never appears, shows a toast", async () => {
+  await app.putCampaign({ payload: { kind: "tour", stops: [{ title: "Only on the web" }] } }, { on_request: "repeat", automatic: false });
+  await app.publish("ask", banner("Got a minute?", { buttons: [{ text: "Yes", request: app.user }] }));
+  app.render({ views: { language: "de" } });
+  await tap(await app.showing("Got a minute?"), "Yes");
+  await app.showing("Das ist gerade nicht verfügbar.");
+});
+
 test("the headless API gets custom payloads by context and tracked events", async () => {
   const show_on = { platform: "android", app_version: { $vgte: "2.1.0" }, plan: "pro" };
   await app.putCampaign({ payload: { kind: "coach-mark" }, show_on }, { trigger: { event: "checkout" } });

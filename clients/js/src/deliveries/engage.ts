@@ -11,7 +11,7 @@ import type { Confirmed, Connect, Delivery, Events, WithdrawReason } from "../ty
 import { deadlinesOf } from "./deadlines.ts";
 import { createRequests } from "./defer-requests.ts";
 import { createDelivery, type Shown } from "./delivery.ts";
-import { NOTICE_WAIT_MS, type OwnerOptions, type ViewClient, type ViewNotice } from "./for-views.ts";
+import { NOTICE_WAIT_MS, type OwnerOptions, type ViewClient, type ViewDelivery, type ViewNotice } from "./for-views.ts";
 import { createOfferHandlers } from "./offers.ts";
 import { createPage } from "./page.ts";
 import { type Pending, rejectPending, reportSaved, settlePending } from "./pending.ts";
@@ -135,6 +135,8 @@ export const connect: Connect = (options) => {
   const requester = createRequester(environment, (request) => {
     // The tab that was used last gets the offer.
     usage.act();
+    const held: ViewDelivery | undefined = engage.deliveries.find(({ id }) => id === request.id);
+    if (held) held.repeatedRequests = (held.repeatedRequests ?? 0) + 1;
     if (engage.state.name === "closed") abandon(engage.state.code);
     else listened()?.post({ ...presence(), isUse: true, requested: [request] });
   });

@@ -25,6 +25,8 @@ export interface ViewDelivery extends Delivery {
   isCompleted?(): boolean;
   /** Whether its view waits for a page or for its turn. */
   isWaiting?(): boolean;
+  /** Counts this page's requests for the campaign since the delivery arrived. An offer may merely repeat an earlier one. */
+  repeatedRequests?: number;
 }
 
 /** Lets the owner of a client delay its acks and dismissals. */

@@ -25,8 +25,10 @@ export interface DeliveryFacts {
   readonly priority: number;
   /** The delivery has priority 100, and a `window` or `ttl` of at most five minutes. */
   readonly isUrgent: boolean;
-  /** Set if the user has requested the view. A later request has a higher rank. */
-  readonly requestRank: number | undefined;
+  /** Set if the user has requested the view. It orders the requests that are new in one call. */
+  readonly requestOrder: number | undefined;
+  /** Rises each time the user requests a view that the page already has. */
+  readonly repeatedRequests: number;
   /** A colleague has sent the delivery as a test, and is waiting for it. */
   readonly isTest: boolean;
   /** The delivery holds the global cap until it is shown or deferred. */
@@ -64,6 +66,14 @@ export interface ViewFacts extends DeliveryFacts {
   readonly awaitsGrant: boolean;
   /** The user has clicked to open the view, and has not seen it since. */
   readonly isExpected: boolean;
+  /** The user has requested the view on this page, and the keyboard has not moved there yet. */
+  readonly wantsFocus: boolean;
+  /** The urgent view does not fit beside the survey that has the focus. */
+  readonly isCramped: boolean;
+  /** When the user last typed in the view, or negative infinity. */
+  readonly typedAt: number;
+  /** When the user last typed text outside the open view's fields, or negative infinity. */
+  readonly strayTextAt: number;
   readonly hasFocus: boolean;
   readonly hasPointer: boolean;
   /** The user has pressed a control or a link, and that action is about to be applied. */
@@ -87,6 +97,8 @@ export interface Facts extends ClientFacts {
   readonly now: number;
   /** A page has one view in each slot. A phone shows a single view. */
   readonly layout: "slots" | "single";
+  /** Set while a page returns from the back/forward cache. After `later_page`, another page of the tab has connected. */
+  readonly restore?: "direct" | "later_page" | undefined;
   /** The user is typing in the app, or a phone's keyboard is open. */
   readonly isTyping: boolean;
   /** The times of the latest key and tap, in the app or in a view, or negative infinity. */

@@ -2,10 +2,17 @@
  * The scheduler's state between calls: the times at which facts became true, and the actions that it has already planned.
  */
 import type { Facts, ViewFacts, ViewId } from "./facts.ts";
-import { belongs, isAwaited, isReady } from "./readiness.ts";
+import { belongs, isReady } from "./readiness.ts";
 
 /** After this time on the screen, the user has read a message. */
 export const READ_MS = 5000;
+
+export interface Turn {
+  /** A later turn has a higher number. */
+  readonly number: number;
+  /** The event that gave the view its turn. A new one gives it the next turn. */
+  readonly cause: "arrival" | "appearance" | "result" | `request ${number}`;
+}
 
 export interface ViewMemory {
   /** Since when the closed view has lacked its page, its target or the app's permission. */
@@ -14,13 +21,15 @@ export interface ViewMemory {
   readonly visibleSince?: number | undefined;
   readonly sleepCount?: number | undefined;
   readonly finishedAt?: number | undefined;
-  readonly firstVisibleAt?: number | undefined;
   /** The view has been visible for {@link READ_MS} without a break. */
   readonly wasRead?: boolean | undefined;
-  /** When the user last requested the view, or when it arrived as a test. */
-  readonly awaitedAt?: number | undefined;
+  /** Set for an urgent view, a requested view and the toast about a request. See `rank.ts`. */
+  readonly turn?: Turn | undefined;
+  /** Since when the closed urgent view has waited for a pause in the user's typing. */
+  readonly awaitsPauseSince?: number | undefined;
   readonly isAcked?: boolean | undefined;
-  readonly isUnlocked?: boolean | undefined;
+  /** When the open urgent view was unlocked. */
+  readonly unlockedAt?: number | undefined;
 }
 
 /** Has an entry only for the views of the latest call. */
@@ -32,7 +41,10 @@ export const NO_MEMORY: Memory = new Map();
 export interface View extends ViewFacts, ViewMemory {}
 
 /** Whether the delivery has settled, or will once its ack arrives. */
-export const isUsedUp = (view: View): boolean => view.isSettled || (view.settlesWhenShown && !!view.isAcked);
+const isUsedUp = (view: View): boolean => view.isSettled || (view.settlesWhenShown && !!view.isAcked);
+
+/** A message that has settled stays until the user closes it, so it must not hold its slot against everything. */
+export const isSettledAndRead = (view: View): boolean => isUsedUp(view) && !!view.wasRead;
 
 /** Returns the time since which a condition has been true without a break. */
 const since = (isTrue: boolean, before: number | undefined, now: number): number | undefined =>
@@ -49,10 +61,10 @@ export function observe(view: ViewFacts, before: ViewMemory, facts: Facts): View
     visibleSince,
     sleepCount: facts.sleepCount,
     finishedAt: since(view.isFinished, before.finishedAt, facts.now),
-    firstVisibleAt: before.firstVisibleAt ?? visibleSince,
     wasRead: before.wasRead || (visibleSince !== undefined && facts.now - visibleSince >= READ_MS),
-    awaitedAt: view.isExpected ? facts.now : since(isAwaited(view), before.awaitedAt, facts.now),
+    turn: before.turn,
+    awaitsPauseSince: view.presence === "closed" ? before.awaitsPauseSince : undefined,
     isAcked: before.isAcked,
-    isUnlocked: before.isUnlocked && view.presence === "visible",
+    unlockedAt: view.presence === "visible" ? before.unlockedAt : undefined,
   };
 }

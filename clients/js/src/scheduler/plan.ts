@@ -12,6 +12,8 @@ export interface Open {
   readonly hides: readonly ViewId[];
   /** The views to close for it. */
   readonly closes: readonly ViewId[];
+  /** The survey that must stay usable beside it. If both do not fit, do not open it, and ask again with `isCramped`. */
+  readonly beside: ViewId | undefined;
 }
 
 export type Action =
@@ -24,6 +26,10 @@ export type Action =
   | { readonly type: "ack"; readonly id: ViewId }
   /** Enables the controls of an urgent view. Such a view is locked each time it opens. */
   | { readonly type: "unlock"; readonly id: ViewId }
+  /** Disables the controls of an open urgent view again. */
+  | { readonly type: "lock"; readonly id: ViewId }
+  /** Moves the keyboard's focus to the view's heading. */
+  | { readonly type: "focus"; readonly id: ViewId }
   /** Frees the delivery's group and the global cap. */
   | { readonly type: "defer"; readonly id: ViewId };
 

@@ -12,16 +12,18 @@ export const belongs = (view: ViewFacts, facts: Facts): boolean => view.hasPlace
 /** Whether a closed view waits only for its turn and for a good moment. */
 export const isReady = (view: ViewFacts, facts: Facts): boolean => view.isAllowed && view.delayLeftMs <= 0 && belongs(view, facts);
 
-export const isRequested = (view: ViewFacts): boolean => view.requestRank !== undefined;
+export const isRequested = (view: ViewFacts): boolean => view.requestOrder !== undefined;
 
-/** Whether the user has requested the view, or a colleague has sent it as a test and is waiting for it. */
-export const isAwaited = (view: ViewFacts): boolean => isRequested(view) || view.isTest;
+/** Whether `other` cannot be used while `view` is open. */
+export function covers(view: ViewFacts, other: ViewFacts, facts: Facts): boolean {
+  return facts.layout === "single" || view.slot === "center" || view.slot === other.slot;
+}
 
 /** Whether the view may still be due. The user may have finished it on another device, or it may have expired. */
 function isCurrent(view: ViewFacts, facts: Facts): boolean {
   if (view.source === "request_result" || view.isFinished) return true;
   if (view.wasSeen && view.isBegun) return true;
-  if (facts.freshness !== "confirmed") return false;
+  if (facts.freshness !== "confirmed" || facts.restore) return false;
   return facts.isConnected || view.wasSeen;
 }
 

@@ -8,14 +8,15 @@
  * For example, a survey waits for `/reports`. Its first plan defers it. When the user arrives there, `hasPlace` becomes
  * true and the plan opens it. Once its `presence` is `visible`, the next plan acks it.
  *
- * docs/spec/screen.md states the guarantees S2 to S5, which these rules keep.
+ * docs/spec/screen.md states the guarantees S2 to S5 and S7, which these rules keep.
  */
 import type { Facts, ViewId } from "./facts.ts";
 import { unlockTime } from "./lock.ts";
 import { type Memory, observe, READ_MS, type View, type ViewMemory } from "./memory.ts";
 import type { Action, Plan } from "./plan.ts";
+import { type RankedView, rankViews, takeTurns } from "./rank.ts";
 import { belongs, isGoodMoment, isReady } from "./readiness.ts";
-import { findRoom, inTurn, type Turns } from "./turns.ts";
+import { findRoom, isBeingAnswered, type Room } from "./room.ts";
 
 /** A view in progress keeps its group's turn for this long without its page or target, which may still be loading. */
 const DEFER_AFTER_MS = 2000;
@@ -23,10 +24,17 @@ const DEFER_AFTER_MS = 2000;
 /** A message that settles when shown counts as seen after this time on a visible screen. */
 const SEEN_MS = 1000;
 
+/** A user who has typed nothing in a view for this long has paused. */
+const TYPING_PAUSE_MS = 2000;
+
+/** An urgent view waits for such a pause for this long at most. */
+const PAUSE_WAIT_MAX_MS = 5000;
+
 /** One call of the scheduler: the plan so far, and the screen as it will be once that is applied. */
-interface Pass extends Turns {
-  open: View[];
-  waiting: View[];
+interface Pass<Item extends View = View> {
+  readonly facts: Facts;
+  open: Item[];
+  waiting: Item[];
   readonly actions: Action[];
   readonly memory: Map<ViewId, ViewMemory>;
   askAgainInMs: number;
@@ -46,10 +54,14 @@ function hasLasted(pass: Pass, since: number | undefined, durationMs: number): b
   return since !== undefined && isUp(pass, since + durationMs - pass.facts.now);
 }
 
+function remember(pass: Pass, view: View, changes: ViewMemory): void {
+  pass.memory.set(view.id, { ...pass.memory.get(view.id), ...changes });
+}
+
 function hide(pass: Pass, view: View): void {
   pass.actions.push({ type: "hide", id: view.id });
   pass.open = pass.open.filter((other) => other !== view);
-  pass.waiting = pass.order.filter((other) => other === view || pass.waiting.includes(other));
+  pass.waiting.push(view);
 }
 
 function close(pass: Pass, view: View): void {
@@ -76,7 +88,7 @@ function isOver(pass: Pass, view: View): boolean {
   // A settled message does not follow the user, but a tour continues on other pages.
   const isSettled = view.source === "notice" ? !!view.isAcked : view.isSettled;
   const isDone = view.isFinished || (isSettled && view.kind !== "tour");
-  return isDone && !belongs(view, pass.facts);
+  return isDone && (!belongs(view, pass.facts) || !!pass.facts.restore);
 }
 
 /** Whether an open view must leave the screen for now. */
@@ -84,13 +96,16 @@ function mustHide(view: View, facts: Facts): boolean {
   if (!belongs(view, facts)) return true;
   const isLoading = view.presence === "covered" && !view.wasSeen;
   if (isLoading) return !isGoodMoment(view, facts, []);
-  // An urgent view has probably expired during the sleep, and must not take an answer.
-  return view.isUrgent && facts.freshness === "slept" && !view.isBegun && !view.isFinished;
+  if (view.isBegun || view.isFinished) return false;
+  // The later page may have removed the view.
+  if (facts.restore === "later_page") return true;
+  // An urgent view has probably expired meanwhile, and must not take an answer.
+  return view.isUrgent && (facts.freshness === "slept" || !!facts.restore);
 }
 
 /** Closes or hides the views that may not stay. */
 function clearScreen(pass: Pass): void {
-  for (const view of pass.order) {
+  for (const view of [...pass.open, ...pass.waiting]) {
     askAgainIn(pass, view.endsInMs);
     if (isOver(pass, view)) close(pass, view);
     else if (view.presence !== "closed" && mustHide(view, pass.facts)) hide(pass, view);
@@ -119,16 +134,28 @@ function ackSeen(pass: Pass): void {
   for (const view of pass.open) {
     if (view.isAcked || !isAckDue(pass, view)) continue;
     pass.actions.push({ type: "ack", id: view.id });
-    pass.memory.set(view.id, { ...pass.memory.get(view.id), isAcked: true });
+    remember(pass, view, { isAcked: true });
   }
 }
 
-function unlockAfterPause(pass: Pass): void {
+function updateLock(pass: Pass, view: View): void {
+  if (view.visibleSince === undefined) return;
+  if (view.unlockedAt !== undefined) {
+    if (view.strayTextAt < view.unlockedAt) return;
+    pass.actions.push({ type: "lock", id: view.id });
+    remember(pass, view, { unlockedAt: undefined });
+  }
+  const lockedSince = Math.max(view.visibleSince, view.strayTextAt);
+  if (!isUp(pass, unlockTime(lockedSince, pass.facts) - pass.facts.now)) return;
+  pass.actions.push({ type: "unlock", id: view.id });
+  remember(pass, view, { unlockedAt: pass.facts.now });
+}
+
+/** Locks and unlocks the urgent views, and moves the keyboard to a view that the user has requested. */
+function directInput(pass: Pass): void {
   for (const view of pass.open) {
-    if (!view.isUrgent || view.isUnlocked || view.visibleSince === undefined) continue;
-    if (!isUp(pass, unlockTime(view.visibleSince, pass.facts) - pass.facts.now)) continue;
-    pass.actions.push({ type: "unlock", id: view.id });
-    pass.memory.set(view.id, { ...pass.memory.get(view.id), isUnlocked: true });
+    if (view.isUrgent) updateLock(pass, view);
+    if (view.wantsFocus && view.wasSeen) pass.actions.push({ type: "focus", id: view.id });
   }
 }
 
@@ -146,34 +173,73 @@ function deferUnready(pass: Pass): void {
 /** Whether the global cap has counted the view, or counts it when the user answers. */
 const hasCounted = (view: View): boolean => !!view.isAcked || (view.wasSeen && view.kind === "survey");
 
-/** Opens the views that are ready, in turn. A new view that cannot open must not hold the global cap. */
-function openReady(pass: Pass): void {
-  const { facts } = pass;
-  for (const view of pass.waiting.filter((one) => isReady(one, facts))) {
-    const room = findRoom(view, pass.open, pass);
-    if (room && isGoodMoment(view, facts, pass.open)) {
-      if (view.awaitsGrant) continue;
-      const hides = room.hidden.map(({ id }) => id);
-      const closes = room.closed.map(({ id }) => id);
-      pass.actions.push({ type: "open", id: view.id, hides, closes });
-      pass.open = [...pass.open.filter(({ id }) => !hides.includes(id) && !closes.includes(id)), view];
-    } else if (view.usesCap && !hasCounted(view)) {
-      // On a page, a dialog or typing ends soon, so the view keeps the cap meanwhile.
-      const mayWaitLong = !room || !facts.isVisible || facts.layout === "single";
-      if (mayWaitLong) pass.actions.push({ type: "defer", id: view.id });
-    }
+/** Whether an urgent view outside the center still waits before it hides the survey in which the user is typing. */
+function awaitsPause(pass: Pass, view: View, { hidden }: Room): boolean {
+  const survey = hidden.find(isBeingAnswered);
+  if (!survey || !view.isUrgent || view.slot === "center") return false;
+  if (hasLasted(pass, survey.typedAt, TYPING_PAUSE_MS)) return false;
+  const awaitsPauseSince = view.awaitsPauseSince ?? pass.facts.now;
+  remember(pass, view, { awaitsPauseSince });
+  return !hasLasted(pass, awaitsPauseSince, PAUSE_WAIT_MAX_MS);
+}
+
+/** Returns the room for a view, if this is a good moment to open it. */
+function findRoomNow(pass: Pass<RankedView>, view: RankedView): Room | undefined {
+  const room = findRoom(view, pass.open, pass.facts);
+  return isGoodMoment(view, pass.facts, pass.open) ? room : undefined;
+}
+
+function open(pass: Pass<RankedView>, view: RankedView, { hidden, closed, beside }: Room): void {
+  const hides = hidden.map(({ id }) => id);
+  const closes = closed.map(({ id }) => id);
+  pass.actions.push({ type: "open", id: view.id, hides, closes, beside: beside?.id });
+  // The user may type on without looking. A locked view swallows those keys.
+  if (view.isUrgent && hidden.some(isBeingAnswered)) pass.actions.push({ type: "focus", id: view.id });
+  pass.open = [...pass.open.filter(({ id }) => !hides.includes(id) && !closes.includes(id)), view];
+  pass.waiting = pass.waiting.filter((other) => other !== view);
+}
+
+/** Opens the highest view that can open. Returns false if there is none. */
+function openNext(pass: Pass<RankedView>): boolean {
+  for (const view of pass.waiting) {
+    const room = isReady(view, pass.facts) && !view.awaitsGrant && findRoomNow(pass, view);
+    if (!room) continue;
+    // No lower view interrupts the user meanwhile.
+    if (awaitsPause(pass, view, room)) return false;
+    open(pass, view, room);
+    return true;
   }
+  return false;
+}
+
+/** A new view that cannot open must not hold the global cap. */
+function freeCap(pass: Pass<RankedView>): void {
+  const { facts } = pass;
+  for (const view of pass.waiting) {
+    if (!view.usesCap || hasCounted(view) || !isReady(view, facts) || findRoomNow(pass, view)) continue;
+    // On a page, a dialog or typing ends soon, so the view keeps the cap meanwhile.
+    const mayWaitLong = !findRoom(view, pass.open, facts) || !facts.isVisible || facts.layout === "single";
+    if (mayWaitLong) pass.actions.push({ type: "defer", id: view.id });
+  }
+}
+
+/** Ranks the views that remain of `views`, which are in offer order. */
+function withRanks(pass: Pass, views: readonly View[]): Pass<RankedView> {
+  const remaining = views.filter((view) => pass.open.includes(view) || pass.waiting.includes(view));
+  const ranked = rankViews(remaining, pass.facts);
+  const isOpen = (view: View): boolean => pass.open.some(({ id }) => id === view.id);
+  return { ...pass, open: ranked.filter(isOpen), waiting: ranked.filter((view) => !isOpen(view)) };
 }
 
 /** Returns what to do with the screen. `before` is the memory of the previous plan. */
 export function schedule(facts: Facts, before: Memory): Plan {
   const memory = new Map(facts.views.map((view) => [view.id, observe(view, before.get(view.id) ?? {}, facts)]));
-  const order = inTurn(facts.views.map((view) => ({ ...view, ...memory.get(view.id) })));
+  takeTurns(facts.views, memory);
+  const views = facts.views.map((view) => ({ ...view, ...memory.get(view.id) }));
   const pass: Pass = {
     facts,
-    order,
-    open: order.filter(({ presence }) => presence !== "closed"),
-    waiting: order.filter(({ presence }) => presence === "closed"),
+    open: views.filter(({ presence }) => presence !== "closed"),
+    waiting: views.filter(({ presence }) => presence === "closed"),
     actions: [],
     memory,
     askAgainInMs: Infinity,
@@ -181,8 +247,12 @@ export function schedule(facts: Facts, before: Memory): Plan {
   clearScreen(pass);
   closeThanks(pass);
   ackSeen(pass);
-  unlockAfterPause(pass);
+  directInput(pass);
   deferUnready(pass);
-  openReady(pass);
-  return { actions: pass.actions, memory, askAgainInMs: pass.askAgainInMs };
+
+  const ranked = withRanks(pass, views);
+  // A view that opens can hide one for which a higher view was waiting, so each search starts at the top.
+  while (openNext(ranked));
+  freeCap(ranked);
+  return { actions: ranked.actions, memory, askAgainInMs: ranked.askAgainInMs };
 }

@@ -1,6 +1,6 @@
 /**
- * The scheduler's screen on a web page. It measures where each view could go, and opens and hides their panels. The
- * decisions are in `scheduler/`.
+ * The scheduler's screen on a web page. `arrange` keeps the open panels in their places, `measure` finds where each
+ * view could go, and `apply` opens, hides and focuses panels. The decisions are in `scheduler/`.
  */
 import { mayOpen } from "../deliveries/view-gate.ts";
 import type { Facts, Presence, ViewFacts, ViewId } from "../scheduler/facts.ts";
@@ -31,6 +31,11 @@ export interface Item {
   isOutdated(): boolean;
   wasSeen?: boolean;
   wasActedOn?: boolean;
+  typedAt?: number;
+  strayTextAt?: number;
+  /** The survey beside which the urgent view has opened. */
+  neighbour?: Item | undefined;
+  isCramped?: boolean;
   /** Whether the open view hides for the app's dialog. */
   isYielding?: boolean;
   /** The element in which the view belongs: the page, or a dialog of the app. */
@@ -51,6 +56,7 @@ export interface PageContext {
   readonly opener: Opener;
   path(): string;
   input(): Pick<Facts, "isTyping" | "lastKeyAt" | "lastTapAt">;
+  restore(): Facts["restore"];
   announce(panel: Panel): void;
   /** Removes a view permanently. */
   end(item: Item): void;
@@ -136,7 +142,15 @@ export function createPageScreen(context: PageContext): Screen {
   const place = (item: Item, spot: Element): void => {
     const { panel, view, delivery } = item;
     const isCentered = placeOf(payloadOf(item)) === "center";
-    panel.open(containerFor(spot, view.about?.()));
+    const isOpening = !panel.isOpen;
+    const neighbour = item.neighbour?.panel.isOpen ? item.neighbour.panel : undefined;
+    panel.open(neighbour?.parentForNeighbour() ?? containerFor(spot, view.about?.()));
+    const fits = panel.mover.avoid(neighbour?.element);
+    item.isCramped = isOpening && !fits;
+    if (item.isCramped) {
+      panel.close();
+      return;
+    }
     // The browser stacks modal dialogs itself, and a hidden one would still block the page.
     item.isYielding = (isTour(item) || !isCentered) && mustHide(item, spot);
     panel.setHidden(item.isYielding);
@@ -149,8 +163,6 @@ export function createPageScreen(context: PageContext): Screen {
       return;
     }
     panel.setPushing(pushesPage(payloadOf(item)));
-    // The user has asked for the view, so the keyboard continues there.
-    if (!isTour(item) && delivery.requested && opener.takeRequest(delivery.id)) heading(panel.element)?.focus({ preventScroll: true });
     if (attempts.isWaiting(delivery.id) && !view.isDone && panel.isOperable()) attempts.appeared(delivery.id);
     if (item.wasSeen) return;
     item.wasSeen = true;
@@ -158,8 +170,20 @@ export function createPageScreen(context: PageContext): Screen {
     if (!isCentered) context.announce(panel);
   };
 
+  const arrange = (): void => {
+    overlays = findOverlaysLazily();
+    const path = context.path();
+    for (const item of [...context.items.values()]) {
+      const { delivery, panel, view } = item;
+      noteOverlay(item);
+      if (view.lead && delivery.requested && opener.takeRequest(delivery.id)) view.lead(path);
+      item.spot = panel.isOpen ? findSpot(item, path) : undefined;
+      if (item.spot) place(item, item.spot);
+    }
+  };
+
   const presenceOf = (item: Item, { opened }: Setbacks): Presence => {
-    if (!item.panel.isOpen) return opened.has(item.id) ? "covered" : "closed";
+    if (!item.panel.isOpen) return opened.has(item.id) && !item.isCramped ? "covered" : "closed";
     return item.wasSeen && !item.isYielding ? "visible" : "covered";
   };
 
@@ -167,16 +191,13 @@ export function createPageScreen(context: PageContext): Screen {
     const { delivery, panel, view } = item;
     const isVisible = engage.isVisible();
     countDelay(delivery, startsOn(item, path), isVisible);
-    noteOverlay(item);
-    if (view.lead && delivery.requested && opener.takeRequest(delivery.id)) view.lead(path);
-
     const facts = describeDelivery(engage, delivery);
     const isAllowed = panel.isOpen || mayOpen(engage, delivery, context.look);
     const isDue = panel.isOpen || (isAllowed && !facts.delayLeftMs);
     // Finding a tour's target is slow, so it waits until the result matters.
-    const spot = isDue || view.isDone || (facts.isSettled && !isTour(item)) ? findSpot(item, path) : undefined;
-    item.spot = spot;
-    if (spot && panel.isOpen) place(item, spot);
+    const needsSpot = isDue || view.isDone || (facts.isSettled && !isTour(item));
+    if (!panel.isOpen) item.spot = needsSpot ? findSpot(item, path) : undefined;
+    const { spot } = item;
     const isSearching = !spot && isVisible && !isExcluded(item, path) && !facts.delayLeftMs;
     item.missingStep = view.missingStep?.(isSearching && path);
 
@@ -191,6 +212,10 @@ export function createPageScreen(context: PageContext): Screen {
       isBlocked: !!spot && isDue && isVisible && !panel.isOpen && isBlocked(item, spot),
       awaitsGrant: setbacks.awaitingGrant.has(item.id),
       isExpected: attempts.isWaiting(delivery.id),
+      wantsFocus: !!delivery.requested && !isTour(item) && opener.hasRequest(delivery.id),
+      isCramped: !!item.isCramped,
+      typedAt: item.typedAt ?? -Infinity,
+      strayTextAt: item.strayTextAt ?? -Infinity,
       hasFocus: panel.isOpen && panel.element.matches(":focus-within"),
       hasPointer: panel.isOpen && panel.element.matches(":hover"),
       wasActedOn: !!item.wasActedOn,
@@ -198,18 +223,19 @@ export function createPageScreen(context: PageContext): Screen {
   };
 
   const measure = (setbacks: Setbacks): Facts => {
-    overlays = findOverlaysLazily();
     const path = context.path();
     return {
       ...describeClient(engage),
       now: performance.now(),
       layout: "slots",
+      restore: context.restore(),
       ...context.input(),
       views: [...context.items.values()].map((item) => measureView(item, path, setbacks)),
     };
   };
 
-  const open = (item: Item, { hides, closes }: Open): void => {
+  const open = (item: Item, { hides, closes, beside }: Open): void => {
+    item.neighbour = beside === undefined ? undefined : find(beside);
     for (const id of hides) apply({ type: "hide", id });
     for (const id of closes) apply({ type: "close", id });
     if (item.isOutdated()) item.view.draw();
@@ -237,8 +263,13 @@ export function createPageScreen(context: PageContext): Screen {
       case "ack":
         if (!item.view.acknowledge?.()) void item.delivery.shown();
         break;
+      case "lock":
       case "unlock":
-        item.panel.lock.set(false);
+        item.panel.lock.set(action.type === "lock");
+        break;
+      case "focus":
+        opener.takeRequest(item.delivery.id);
+        heading(item.panel.element)?.focus({ preventScroll: true });
         break;
       case "defer":
         item.delivery.defer({ missing: item.missingStep });
@@ -246,5 +277,5 @@ export function createPageScreen(context: PageContext): Screen {
     }
   };
 
-  return { measure, apply, resume: (id) => !!find(id)?.delivery.resume() };
+  return { arrange, measure, apply, resume: (id) => !!find(id)?.delivery.resume() };
 }

@@ -4,6 +4,7 @@
 import type { ViewClient } from "../deliveries/for-views.ts";
 import { accepting } from "../deliveries/view-gate.ts";
 import { INPUT_EVENTS, isFromUser } from "../platform/life-cycle.ts";
+import type { Facts } from "../scheduler/facts.ts";
 import type { Delivery, Engage, Notice } from "../types.ts";
 import { canDraw, isChecklist, type Payload, placeOf } from "./content/payload.ts";
 import { createSpeech, languages } from "./content/speech.ts";
@@ -13,6 +14,7 @@ import { createAnnouncer } from "./frame/announcer.ts";
 import { linkSchemes } from "./frame/dom.ts";
 import { isolateViews } from "./frame/events.ts";
 import { createPanel } from "./frame/panel.ts";
+import { isStrayText } from "./frame/typing.ts";
 import { watchActivity } from "./host-page/activity.ts";
 import { watchLaterPages } from "./host-page/later-pages.ts";
 import { watchMenuInput } from "./host-page/menus.ts";
@@ -21,7 +23,6 @@ import { watchPageChanges } from "./host-page/page-changes.ts";
 import { isPicker, loadPicker } from "./load-picker.ts";
 import { createPageScreen, type Item } from "./page-screen.ts";
 import { createAttempts } from "./queue/attempts.ts";
-import { isBegun } from "./queue/describe.ts";
 import { asDelivery } from "./queue/notice.ts";
 import { createOpener } from "./queue/opener.ts";
 import { isRequestNotice, requestNotice, type RequestOutcome } from "./queue/request-notice.ts";
@@ -67,6 +68,7 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
   let typedAt = 0;
   let lastKeyAt = -Infinity;
   let lastTapAt = -Infinity;
+  let restore: Facts["restore"];
   let itemCount = 0;
 
   const refresh = (): void => items.forEach(({ view, wasSeen }) => view.refresh?.(!!wasSeen));
@@ -96,18 +98,13 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
     if (!view.isDone) delivery.close();
   };
 
-  /** Returning from another site is like returning to the foreground. The user may be offline, and can still answer. */
-  const staysOpenOnRestore = (delivery: Delivery): boolean => isBegun(delivery) || !(delivery.urgent || laterPages.hasConnected());
-
   /** Who comes back had left the page, also where the browser has kept it as it was. */
   const returned = ({ persisted }: PageTransitionEvent): void => {
     if (!persisted) return;
-    [...items.values()].filter(isOver).forEach(end);
-    for (const { view, panel, delivery } of items.values()) {
-      view.reload?.();
-      // The others open again once the server has confirmed that they are still due.
-      if (panel.isOpen && !staysOpenOnRestore(delivery)) panel.close();
-    }
+    for (const item of items.values()) if (!isOver(item)) item.view.reload?.();
+    restore = laterPages.hasConnected() ? "later_page" : "direct";
+    look();
+    restore = undefined;
   };
 
   const take = (delivery: Delivery): void => {
@@ -152,6 +149,9 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
     });
     view.draw();
     items.set(delivery, (item = { id: ++itemCount, delivery, panel, view, isOutdated }));
+    panel.element.addEventListener("input", () => {
+      if (item) item.typedAt = performance.now();
+    });
     delivery.on("resume", look);
     delivery.on("progress", () => items.get(delivery) === item && view.progress?.());
     delivery.signal.addEventListener("abort", () => view.isDone || remove(delivery), { once: true });
@@ -186,8 +186,18 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
   const typed = (): void => {
     typedAt = Date.now();
   };
+  const onKey = (event: KeyboardEvent): void => {
+    lastKeyAt = performance.now();
+    for (const item of items.values()) {
+      const { delivery, panel } = item;
+      if (!delivery.urgent || !panel.isOpen || !isStrayText(event, panel.element)) continue;
+      item.strayTextAt = lastKeyAt;
+      // The next key may already be Tab.
+      if (!panel.lock.isLocked()) look();
+    }
+  };
   const onInput = (event: Event): void => {
-    if (event.type === "keydown") lastKeyAt = performance.now();
+    if (event.type === "keydown") onKey(event as KeyboardEvent);
     if (event.type === "pointerdown") lastTapAt = performance.now();
     if (isFromUser(event)) (engage as ViewClient).noteInput?.();
   };
@@ -211,7 +221,7 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
   const opener = createOpener(engage, attempts, reportRequest, signal);
   const { request, openCampaign } = opener;
   const input = () => ({ isTyping: Date.now() - typedAt < PAUSED_MS, lastKeyAt, lastTapAt });
-  const runner = createRunner(createPageScreen({ engage, items, attempts, opener, path, input, announce, end, look }));
+  const runner = createRunner(createPageScreen({ engage, items, attempts, opener, path, input, restore: () => restore, announce, end, look }));
   engage.deliveries.forEach(take);
   const onOffer = accepting((payload) => canDraw(payload) || !!options.other, take);
   const stops = [engage.on("offer", onOffer), engage.on("notice", takeNotice), engage.on("change", refresh), engage.on("change", lookIfFresher), ...pruneDrafts(engage)];

@@ -56,7 +56,7 @@ export type HostMessage =
   | UpdateMessage
   | Progress
   | (Key & Pick<WithdrawMessage, "type" | "may_finish">)
-  | (Key & { readonly type: "saved" | "unlock" })
+  | (Key & { readonly type: "saved" | "unlock" | "lock" })
   | { readonly type: "back" };
 
 /** A message about the open view. The renderer adds the delivery's key and the revision on screen. */
@@ -65,7 +65,8 @@ export type ViewEvent =
   | { readonly type: "shown"; readonly step?: 0 | undefined; readonly title: string }
   | { readonly type: "step" | "complete" | "dismiss"; readonly step: number; readonly data?: unknown }
   | { readonly type: "draft"; readonly draft: Draft }
-  | { readonly type: "input"; readonly kind: "key" | "tap" }
+  /** `text` marks a key that types text outside the view's fields. */
+  | { readonly type: "input"; readonly kind: "key" | "tap"; readonly text?: true | undefined }
   | { readonly type: "open_url"; readonly url: string }
   | { readonly type: "request"; readonly campaign: string }
   | { readonly type: "closed" };

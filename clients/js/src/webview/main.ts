@@ -95,8 +95,9 @@ function handle(message: HostMessage): void {
     case "saved":
       view?.saved();
       break;
+    case "lock":
     case "unlock":
-      view?.unlock();
+      view?.setLocked(message.type === "lock");
       break;
     case "withdraw":
       if (view && !view.isFinished() && !(message.may_finish && view.isStarted())) view.remove(true);
@@ -126,8 +127,8 @@ function receive(input: HostMessage | string): void {
 addEventListener("error", ({ message }) => post({ type: "error", code: "internal", message }));
 adaptStyles();
 // These listeners come first, because input inside the views is stopped next.
-addEventListener("keydown", () => current?.noteInput("key"), { capture: true });
-addEventListener("pointerdown", () => current?.noteInput("tap"), { capture: true });
+addEventListener("keydown", (event) => current?.noteInput(event), { capture: true });
+addEventListener("pointerdown", (event) => current?.noteInput(event), { capture: true });
 isolateViews(new AbortController().signal);
 globals.engageRenderer = { receive };
 post({ type: "ready", version: BRIDGE_VERSION });

@@ -10,6 +10,7 @@ import { type Payload, slotOf } from "../ui/content/payload.ts";
 import { createSpeech, type Speech } from "../ui/content/speech.ts";
 import { createSurvey } from "../ui/surveys/survey.ts";
 import { startTimer } from "../ui/frame/timer.ts";
+import { isStrayText } from "../ui/frame/typing.ts";
 import type { Subject } from "../ui/frame/view.ts";
 import type { UpdateMessage } from "../protocol/wire.ts";
 import type { Draft, Offer, Progress, RenderablePayload, RendererMessage, ViewEvent } from "./bridge.ts";
@@ -30,9 +31,9 @@ export interface OpenView {
   progress(message: Progress): void;
   /** The host has stored the completion, or the server has confirmed it. */
   saved(): void;
-  unlock(): void;
-  /** Reports a key or a tap while the view is locked, so that the host can wait for a pause. */
-  noteInput(kind: "key" | "tap"): void;
+  setLocked(isLocked: boolean): void;
+  /** Reports a key or a tap that was probably not meant for an urgent view, so that the host can wait for a pause. */
+  noteInput(event: KeyboardEvent | PointerEvent): void;
   redraw(): void;
   /** Sends `size` if it has changed. */
   measure(): void;
@@ -203,9 +204,12 @@ export function openView(
       isSaved = true;
       onSaved?.();
     },
-    unlock: () => panel.lock.set(false),
-    noteInput(kind) {
-      if (panel.lock.isLocked()) send({ type: "input", kind });
+    setLocked: panel.lock.set,
+    noteInput(event) {
+      const isKey = event instanceof KeyboardEvent;
+      const isText = isKey && !!offer.urgent && isStrayText(event, element);
+      if (isText) send({ type: "input", kind: "key", text: true });
+      else if (panel.lock.isLocked()) send({ type: "input", kind: isKey ? "key" : "tap" });
     },
     redraw() {
       view.draw();

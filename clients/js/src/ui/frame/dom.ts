@@ -89,7 +89,8 @@ export function redraw(element: HTMLElement, isNew: boolean, ...children: readon
   const hadFocus = before && before !== element && element.contains(before);
   const caret = hadFocus && !isNew ? before.selectionStart : null;
   const scrollTop = isNew ? 0 : element.querySelector(".body")?.scrollTop;
-  element.replaceChildren(...children);
+  // A slot shows an urgent message beside a modal view.
+  element.replaceChildren(...children, ...element.querySelectorAll("slot"));
   if (scrollTop) element.querySelector(".body")?.scrollTo(0, scrollTop);
   // On a low screen all of it scrolls.
   if (isNew) element.scrollTop = 0;

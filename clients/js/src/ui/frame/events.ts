@@ -5,6 +5,7 @@
  */
 import { relay } from "./dom.ts";
 import { isSlip } from "./slips.ts";
+import { isLostKey } from "./typing.ts";
 import { closest, focused } from "../host-page/target.ts";
 
 const POINTER = ["pointerdown", "pointerup", "mousedown", "mouseup", "click", "dblclick", "auxclick", "contextmenu"];
@@ -32,7 +33,7 @@ function intercept(event: Event): void {
   const [target] = path;
   if (!(target instanceof Element)) return;
   const host = path.find(isHost) as Element | undefined;
-  if (isSlip(event, !!host)) {
+  if (isLostKey(event, target, !!host) || isSlip(event, !!host)) {
     event.preventDefault();
     event.stopImmediatePropagation();
   } else if (host) {

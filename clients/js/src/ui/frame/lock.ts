@@ -1,6 +1,7 @@
 /**
  * Visibly disables the controls of an urgent view. The scheduler decides for how long.
  */
+import { heading } from "./dom.ts";
 
 export interface Lock {
   isLocked(): boolean;
@@ -32,6 +33,8 @@ export function createLock(panel: HTMLElement): Lock {
     isLocked,
     refresh,
     set(next) {
+      // A disabled control would lose the focus to the app.
+      if (next && panel.querySelector(":focus")) heading(panel)?.focus({ preventScroll: true });
       panel.classList.toggle("locked", next);
       for (const { control, name } of added.splice(0)) control.removeAttribute(name);
       refresh();

@@ -1,6 +1,7 @@
 /**
  * The element in which a view stands: out of reach of the page's styles, above all that the page shows, and in its slot.
  */
+import { createMover, type Mover } from "./beside.ts";
 import { readCaret, restoreCaret, type Caret } from "./caret.ts";
 import { heading, listen, make, STEP_EVENT } from "./dom.ts";
 import { createLock, type Lock } from "./lock.ts";
@@ -13,12 +14,16 @@ import { createGuard, isComposing } from "./slips.ts";
 import type { Speech } from "../content/speech.ts";
 import { sheet } from "./styles.ts";
 import { applyTheme } from "./theme.ts";
+import { interruptTyping, resumeTyping } from "./typing.ts";
 
 export interface Panel {
   /** The views draw into it. */
   readonly element: HTMLElement;
   readonly isOpen: boolean;
   readonly lock: Lock;
+  readonly mover: Mover;
+  /** Returns the parent for a view that must be usable beside this one, if this one makes the page inert. */
+  parentForNeighbour(): Element | undefined;
   /** Makes a modal an `alertdialog`. */
   markUrgent(): void;
   /** Puts it on the screen, or back on it, in `parent`; does nothing where it stands there. */
@@ -59,6 +64,7 @@ export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Sp
   const names = slot === "tour" ? { class: "layer", role: "dialog" } : { class: `panel ${slot}`, part: `panel ${slot}` };
   const element: HTMLElement = make(isModal ? "dialog" : "section", { ...names, lang, dir, "aria-labelledby": "title", popover: !isModal && !isInline && "manual" });
   const lock = createLock(element);
+  const mover = createMover(element);
   const sight = window.visualViewport;
   let isOpen = false;
   /** Where the focus was before it came in here. */
@@ -84,6 +90,8 @@ export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Sp
     if (relatedTarget && !element.contains(relatedTarget as Node)) outside = relatedTarget as HTMLElement;
   });
   listen<KeyboardEvent>(element, "keydown", (event) => {
+    // A locked view has no control for the focus, so the next keys would reach the app.
+    if (event.key === "Tab" && lock.isLocked()) event.preventDefault();
     if (event.key !== "Escape" || event.isComposing || isInline) return;
     event.preventDefault();
     if (lock.isLocked()) return;
@@ -109,6 +117,12 @@ export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Sp
   return {
     element,
     lock,
+    mover,
+    parentForNeighbour() {
+      if (!isModal) return undefined;
+      if (!element.querySelector("slot")) element.append(make("slot", {}));
+      return host;
+    },
     markUrgent: () => void (isModal && element.setAttribute("role", "alertdialog")),
     get isOpen() {
       return isOpen;
@@ -119,7 +133,8 @@ export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Sp
       // The browser closes a popover when the app moves one of its ancestors.
       const wasClosed = !!element.popover && !isOpenPopover(element);
       if (isOpen && host.parentNode === parent && !wasClosed) return;
-      if (isModal && !isOpen) {
+      // After an interruption, the focus is nowhere, and the earlier place still holds.
+      if (isModal && !isOpen && focused() !== document.body) {
         outside = focused() as HTMLElement | null;
         caret = readCaret(outside);
       }
@@ -136,6 +151,7 @@ export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Sp
         (element as HTMLDialogElement).showModal();
         heading(element)?.focus({ preventScroll: true });
       } else if (!isInline) element.showPopover?.();
+      resumeTyping(element);
       guard?.arrive();
     },
     setHidden(isHidden) {
@@ -160,9 +176,15 @@ export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Sp
       setPushing(false);
       element.classList.remove("yielding");
       for (const type of VIEWPORT_EVENTS) sight?.removeEventListener(type, fit);
+      mover.reset();
       const hadFocus = !isModal && root.activeElement;
+      const isInterrupted = !isInline && interruptTyping(root.activeElement);
       if (isModal) (element as HTMLDialogElement).close();
       host.remove();
+      if (isInterrupted) {
+        (focused() as HTMLElement | null)?.blur();
+        return;
+      }
       // The browser gives a dialog's focus back, but not after the dialog has moved.
       const hasLostFocus = isModal && document.activeElement === document.body;
       if (hadFocus || hasLostFocus) outside?.focus({ preventScroll: true });

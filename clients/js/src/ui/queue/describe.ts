@@ -15,13 +15,7 @@ function sourceOf(delivery: Delivery): Source {
   return delivery.window ? "delivery" : "notice";
 }
 
-/** A repeated request moves its delivery to the end of the client's list. The toast about a request is the latest. */
-function requestRankOf({ deliveries }: Engage, delivery: Delivery): number | undefined {
-  if (!delivery.requested) return undefined;
-  return isRequestNotice(delivery) ? deliveries.length : deliveries.indexOf(delivery);
-}
-
-export function isBegun(delivery: ViewDelivery): boolean {
+function isBegun(delivery: ViewDelivery): boolean {
   const { kind } = delivery.payload as Payload;
   // A tour with `record_stops` has data from its first showing on, and a tour with one step acks no stop.
   if (kind === "tour") return delivery.nextStep > 1 || !!delivery.isStarted?.();
@@ -48,7 +42,8 @@ export function describeDelivery(engage: Engage, delivery: ViewDelivery): Delive
     slot: placeOf(payload),
     priority: delivery.priority,
     isUrgent: !!delivery.urgent,
-    requestRank: requestRankOf(engage, delivery),
+    requestOrder: delivery.requested ? engage.deliveries.indexOf(delivery) : undefined,
+    repeatedRequests: delivery.repeatedRequests ?? 0,
     isTest: !!delivery.test,
     usesCap: usesCap(delivery),
     settlesWhenShown: delivery.settleOn === "shown",

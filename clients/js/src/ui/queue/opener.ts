@@ -23,6 +23,8 @@ export interface Opener {
   expect(id: string): void;
   /** Returns true once after each successful request of this page. */
   takeRequest(id: string): boolean;
+  /** Whether `takeRequest` would return true. */
+  hasRequest(id: string): boolean;
 }
 
 /** The clicks that a client has handled, because a page may have several. */
@@ -105,5 +107,5 @@ export function createOpener(engage: Engage, attempts: Attempts, report: Report,
   });
   // In the capture phase, the app cannot stop the click first.
   addEventListener("click", onClick, { capture: true, signal });
-  return { request, openCampaign, expect, takeRequest: (id) => offered.delete(id) };
+  return { request, openCampaign, expect, takeRequest: (id) => offered.delete(id), hasRequest: (id) => offered.has(id) };
 }

@@ -6,7 +6,7 @@ import type { ViewClient, ViewDelivery } from "../../../src/deliveries/for-views
 import type { Facts, Presence, ViewFacts } from "../../../src/scheduler/facts.ts";
 import type { Action } from "../../../src/scheduler/plan.ts";
 import { countDelay } from "../../../src/ui/queue/delay.ts";
-import { describeClient, describeDelivery, isBegun } from "../../../src/ui/queue/describe.ts";
+import { describeClient, describeDelivery } from "../../../src/ui/queue/describe.ts";
 import { asDelivery } from "../../../src/ui/queue/notice.ts";
 import { createRunner, type Runner } from "../../../src/ui/queue/runner.ts";
 import type { Content } from "./server.ts";
@@ -34,6 +34,7 @@ export class Views {
   private readonly all = new Map<number, View>();
   private readonly runner: Runner;
   private count = 0;
+  private restoring: Facts["restore"];
 
   constructor(
     private readonly engage: ViewClient,
@@ -76,10 +77,9 @@ export class Views {
 
   /** The page has come back from the back/forward cache. */
   restore(): void {
-    for (const view of [...this.all.values()]) {
-      if (view.delivery.state === "completed") this.apply({ type: "close", id: view.number });
-      else if (!isBegun(view.delivery)) view.isOpen = false;
-    }
+    this.restoring = "later_page";
+    this.look();
+    this.restoring = undefined;
   }
 
   /** Returns whether the response has ended the view. */
@@ -138,6 +138,10 @@ export class Views {
       isFinished: false,
       awaitsGrant: false,
       isExpected: false,
+      wantsFocus: false,
+      isCramped: false,
+      typedAt: -Infinity,
+      strayTextAt: -Infinity,
       hasFocus: false,
       hasPointer: false,
     });
@@ -148,7 +152,7 @@ export class Views {
     const client = describeClient(this.engage);
     const now = performance.now();
     const views = [...this.all.values()].map((view) => this.measureView(view));
-    return { ...client, now, layout, isTyping: now - lastKeyAt < TYPING_MS, lastKeyAt, lastTapAt, views };
+    return { ...client, now, layout, restore: this.restoring, isTyping: now - lastKeyAt < TYPING_MS, lastKeyAt, lastTapAt, views };
   }
 
   private apply(action: Action): void {
