@@ -75,15 +75,17 @@ test("a toast beside a centred survey stays usable on the survey's next page, an
   await screen.press("Why", "next");
   await screen.shows("Pay", "Why 2");
   await screen.pass(1500);
-  await screen.control("Pay", "button0").click({ trial: true });
+  await screen.control("Pay", "button0").hover();
   await screen.page.keyboard.press("Escape");
   await screen.shows("Pay");
   await screen.press("Pay", "button0");
   await live.reaches({ state: "completed" }, "Pay");
 });
 
-test("after a survey is withdrawn, the app gets keys again once the user has paused or clicked", async () => {
-  for (const resume of [(screen) => screen.pass(3000), (screen) => screen.page.locator("#notes").click()]) {
+const RESUMES = { paused: (screen) => screen.pass(3000), clicked: (screen) => screen.page.locator("#notes").click() };
+
+for (const [name, resume] of Object.entries(RESUMES)) {
+  test(`after a survey is withdrawn, the app gets keys again once the user has ${name}`, async () => {
     const screen = await startTyping();
     await live.node.api.withdraw(live.user, "feedback");
     await screen.shows();
@@ -95,9 +97,8 @@ test("after a survey is withdrawn, the app gets keys again once the user has pau
     await resume(screen);
     await screen.page.keyboard.type("c");
     assert.ok((await appInput(screen)).includes("keydown"));
-    await screen.page.close();
-  }
-});
+  });
+}
 
 test("Escape in a survey's field gives the focus back to the app, whose keys work immediately", async () => {
   const screen = await startTyping();

@@ -28,6 +28,16 @@ function hidesBlur({ type, relatedTarget }: FocusEvent, source: Element): boolea
   return isTour(relatedTarget as Element) && !source.matches("input,textarea,select,[contenteditable]");
 }
 
+/** Returns whether a press on `target` must leave the focus where it is. */
+function keepsFocus(host: Element, target: Element): boolean {
+  const active = focused();
+  if (!active || !target.closest("button")) return false;
+  // A combobox closes its list when it loses the focus.
+  if (isTour(host)) return !!active.closest("[aria-expanded=true]");
+  // The user types on in a survey after answering the message beside it.
+  return !!target.closest(".line") && active.matches(".field") && isHost((active.getRootNode() as ShadowRoot).host);
+}
+
 function intercept(event: Event): void {
   const path = event.composedPath();
   const [target] = path;
@@ -40,9 +50,7 @@ function intercept(event: Event): void {
     // Client-side routers need the clicks on links that navigate this tab.
     if (event.type === "click" && target.closest("a[href]:not([target])")) return;
     event.stopImmediatePropagation();
-    // A combobox closes its list when it loses the focus, so a tour's buttons leave the focus there.
-    const isTourButton = event.type === "mousedown" && isTour(host) && target.closest("button");
-    if (isTourButton && focused()?.closest("[aria-expanded=true]")) event.preventDefault();
+    if (event.type === "mousedown" && keepsFocus(host, target)) event.preventDefault();
     relay(target, event);
   } else if (hidesBlur(event as FocusEvent, target)) event.stopImmediatePropagation();
 }
