@@ -271,10 +271,14 @@ for (const kind of ["toast", "banner", "modal"]) {
 const LONG = "top: 40px; left: 30px; width: 300px; height: calc(100vh - 80px); margin: 0; background: #eee";
 const OPENER = `<button id="file">File</button>`;
 const TOGGLE = `file.onclick = () => { menu.hidden = !menu.hidden; file.ariaExpanded &&= !menu.hidden; };`;
+const HOVER = `if (file.matches(".portal")) {
+  file.onpointerenter = () => { menu.hidden = false; };
+  menu.onpointerleave = () => { menu.hidden = true; };
+}`;
 
 async function openWithChecklist(html, css) {
   await live.put(CHECKLIST);
-  const page = await live.open({ html, css, script: TOGGLE });
+  const page = await live.open({ html, css, script: TOGGLE + HOVER });
   await sees(page, CHECKLIST.title);
   return page;
 }
@@ -314,6 +318,48 @@ for (const [name, html, css] of [
   test(`a checklist stays for ${name}`, async () => {
     const page = await openWithChecklist(html, css);
     await page.locator("#file").click();
+    assert.equal(await showsChecklist(page), true);
+  });
+}
+
+const LINK = `<a href="/new">New</a>`;
+const ON_HOVER = `li { width: 80px } #menu { display: none; position: absolute; ${LONG}; top: 30px } li:hover #menu { display: block }`;
+const PORTAL = `<button id="file" class="portal">File</button>`;
+
+for (const [name, html, css] of [
+  ["by CSS alone", `<li>${OPENER}<div id="menu">${LINK}</div></li>`, ON_HOVER],
+  ["in a portal", `${PORTAL}<ul id="menu" role="menu" hidden></ul>`, `#menu { position: absolute; ${LONG} }`],
+]) {
+  test(`a checklist hides while it would cover a menu that opens on hover ${name}`, async () => {
+    const page = await openWithChecklist(html, css);
+    await page.locator("#file").hover();
+    await heading(page, CHECKLIST.title).waitFor({ state: "hidden" });
+    await page.mouse.move(100, page.viewportSize().height - 100);
+    assert.equal(await showsChecklist(page), false);
+    await page.mouse.move(900, 300);
+    assert.equal(await showsChecklist(page), true);
+  });
+}
+
+test("a checklist stays hidden after a press on the opener of a hover menu", async () => {
+  const page = await openWithChecklist(`<li>${OPENER}<div id="menu">${LINK}</div></li>`, ON_HOVER);
+  await page.locator("#file").hover();
+  assert.equal(await showsChecklist(page), false);
+  await page.mouse.down();
+  assert.equal(await showsChecklist(page), false);
+});
+
+for (const [name, html, css] of [
+  ["a tooltip", `<li>${OPENER}<div id="menu">Opens a file</div></li>`, ON_HOVER],
+  ["a tooltip with a link", `<li>${OPENER}<div id="menu" role="tooltip">${LINK}</div></li>`, ON_HOVER],
+  ["a header beside positioned content", `<div>${OPENER}<main>${LINK}</main></div>`, `main { position: absolute; ${LONG} }`],
+  ["a card that reveals its buttons", `<li>${OPENER}<div id="menu">${LINK}</div></li>`, `${ON_HOVER} li { width: 400px; height: 100vh }`],
+  ["a link while a dialog appears", `${PORTAL}<div id="menu" role="dialog" hidden>${LINK}</div>`, `#menu { position: fixed; ${LONG} }`],
+]) {
+  test(`a checklist stays while the pointer is on ${name}`, async () => {
+    const page = await openWithChecklist(html, css);
+    await page.locator("#file").hover();
+    assert.ok(await page.locator("#menu, main").isVisible());
     assert.equal(await showsChecklist(page), true);
   });
 }

@@ -177,7 +177,7 @@ export function createChecklist(stage: Stage): View {
     /** Returns the element that contains the checklist on a page, if it belongs there. */
     spot: onPages(subject),
     /** Called regularly while the checklist is on screen. */
-    stand: () => makeWay(panel.element, subject.urgent ? [] : menus.findOpen()),
+    stand: () => makeWay(panel.element, subject.urgent ? [] : menus.findOpen(panel.element)),
     /** Called when the user has requested the checklist, perhaps from a menu that stays open. */
     lead() {
       menus.reset();
