@@ -38,6 +38,37 @@ test("Enter moves through a page, and sends it only from the last question", asy
   await live.reaches({ state: "completed", data: { mail: "ann@example.com", note: "clicked", role: "other", "role.other": "x", speed: 1, $lang } });
 });
 
+test("an email address is checked, and stored as it was typed", async () => {
+  const page = await open([question("text", "mail", { input: "email" })]);
+  for (const wrong of ["ann", "ann@", "ann@müller..de", "ann@a.de, bob@a.de"]) {
+    await textbox(page, "mail").fill(wrong);
+    await press(page, "next");
+    assert.equal(await alertOf(page), "Please check the format. (name@example.com)", wrong);
+  }
+  await textbox(page, "mail").clear();
+  await textbox(page, "mail").pressSequentially(" ann@müller.de ");
+  await press(page, "next");
+  await live.reaches({ state: "completed", data: { mail: "ann@müller.de", $lang } });
+});
+
+test("an untranslated text keeps its own language and direction, in the app and on a link's first screen", async () => {
+  const title = { en: "Why?", ar: "لماذا؟" };
+  const options = [{ id: "a", text: "Price!" }, { id: "b", text: { en: "Speed", ar: "السرعة" } }];
+  await live.put({ kind: "survey", lang: "en", title: { en: "Feedback", fr: "Avis" }, questions: [question("one", "why", { title, choices: options, other: true })] });
+  const app = await live.open({ script: "document.documentElement.lang = 'ar';" });
+  for (const page of [app, await live.openLink("", { locale: "ar" })]) {
+    const found = [];
+    for (const text of ["Feedback", "Price!", title.ar, "السرعة", "غير ذلك"]) {
+      const element = page.locator("engage-view").getByText(text, { exact: true });
+      found.push(await element.evaluate((one) => `${one.closest("[lang]").lang} ${getComputedStyle(one).direction}`));
+    }
+    assert.deepEqual(found, ["en ltr", "en ltr", "ar rtl", "ar rtl", "ar rtl"]);
+  }
+  await radio(app, title.ar, "b").check();
+  await press(app, "next");
+  await live.reaches({ state: "completed", data: { why: "b", $lang: "ar" } });
+});
+
 test("an optional answer can be cleared by touch and by key, also after it was sent", async () => {
   const optional = true;
   const first = onOnePage(question("rating", "speed", { optional, look: "stars" }), question("one", "role", { optional, choices: choices("ab") }));

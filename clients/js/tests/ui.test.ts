@@ -3,9 +3,11 @@
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { type Answers, fits, fitted, following, wayFrom } from "../src/ui/drafts/answers.ts";
 import { canDraw, type Payload, type Question, type Survey, slotOf } from "../src/ui/content/payload.ts";
+import { chooseLanguage, directionOf } from "../src/ui/content/language.ts";
 import { belongs, pageOf } from "../src/ui/content/where.ts";
 import { createSpeech } from "../src/ui/content/speech.ts";
 
@@ -98,36 +100,34 @@ test("a message needs words to be drawn, in its title or in its text", () => {
 
 const payload = (title: Survey["title"], lang?: string): Survey => ({ kind: "survey", title, lang, questions: [] });
 
-test("the language is the exact one, then the one without its region, then the payload's, then the first", () => {
-  const texts = { fr: "Bonjour", "pt-BR": "Oi", pt: "Olá", de: "Hallo" };
-  const chosen = (preferred: string[], lang?: string): string => createSpeech(payload(texts, lang), preferred).text(texts);
-  assert.equal(chosen(["pt-br"]), "Oi");
-  assert.equal(chosen(["pt-PT"]), "Olá");
-  assert.equal(chosen(["zh-Hant-TW", "de-AT"]), "Hallo");
-  assert.equal(chosen(["ja"], "de"), "Hallo");
-  assert.equal(chosen(["ja"]), "Bonjour");
-  assert.deepEqual([chosen(["de_DE"]), chosen(["pt_BR"])], ["Hallo", "Oi"]);
-});
+interface LanguageCases {
+  matches: [preferred: string, known: string, expected: string | null][];
+  views: { name: string; payload: Survey; original: string[]; readers: { preferred: string[]; lang: string; texts: string[] }[] }[];
+}
 
-test("a language is matched by its script first, and then by its region", () => {
-  const cases: [preferred: string, known: string, expected: string][] = [
-    ["zh-HK", "en zh zh-TW", "zh-TW"],
-    ["zh-Hant", "en zh zh-TW", "zh-TW"],
-    ["zh_TW", "en zh-Hans zh-Hant", "zh-Hant"],
-    ["zh-Hant-HK", "en zh-TW zh-HK", "zh-HK"],
-    ["zh-Hans-HK", "en zh-HK zh", "zh"],
-    ["zh-TW", "en zh", "zh"],
-    ["sr-Latn-RS", "en sr sr-Latn", "sr-Latn"],
-    ["pt", "en pt-PT pt-BR", "pt-BR"],
-    ["es-MX", "en es-ES", "es-ES"],
-    ["iw", "en he", "he"],
-    ["de-?", "en de", "de"],
-  ];
-  for (const [preferred, known, expected] of cases) {
-    const texts = Object.fromEntries(known.split(" ").map((tag) => [tag, tag]));
-    assert.equal(createSpeech(payload(texts), [preferred]).text(texts), expected, preferred);
+const languageCases: LanguageCases = JSON.parse(readFileSync("../../src/protocol/kinds/languages/cases.json", "utf8"));
+
+test("language tags match as they do on the server", () => {
+  for (const [preferred, known, expected] of languageCases.matches) {
+    assert.equal(chooseLanguage(known.split(" "), [preferred]) ?? null, expected, `${preferred} among ${known}`);
   }
   assert.deepEqual(["zh-HK", "zh-SG"].map((tag) => createSpeech(payload("?"), [tag]).word("close")), ["關閉", "关闭"]);
+});
+
+test("a view has one language, and falls back to the texts that the server exports", () => {
+  for (const { name, payload: survey, original, readers } of languageCases.views) {
+    const titles = [survey.title, survey.questions[0]?.title];
+    assert.deepEqual(titles.map(createSpeech(survey, []).text), original, name);
+    for (const { preferred, lang, texts } of readers) {
+      const speech = createSpeech(survey, preferred);
+      assert.deepEqual([speech.lang, titles.map(speech.text)], [lang, texts], `${name}: ${preferred}`);
+    }
+  }
+});
+
+test("the direction follows the script", () => {
+  for (const tag of ["ar", "iw", "fa_IR", "ckb", "dv", "pa-PK", "ku-Arab"]) assert.equal(directionOf(tag), "rtl", tag);
+  for (const tag of ["en", "pa", "ku", "ar-Latn", "?"]) assert.equal(directionOf(tag), "ltr", tag);
 });
 
 test("the kit's own words are in the language of the texts", () => {

@@ -1,7 +1,7 @@
 /**
  * The page's own texts, in the languages of the views.
  */
-import { chooseLanguage } from "../ui/content/language.ts";
+import { chooseLanguage, directionOf } from "../ui/content/language.ts";
 
 const ENGLISH = {
   survey: "Survey",
@@ -60,7 +60,7 @@ export function phrasesFor(preferred: readonly string[]): Phrases {
   const texts = (TRANSLATIONS[lang] as string).split("|");
   return {
     lang,
-    dir: lang === "ar" || lang === "he" ? "rtl" : "ltr",
+    dir: directionOf(lang),
     text: (phrase) => texts[Object.keys(ENGLISH).indexOf(phrase)] as string,
   };
 }

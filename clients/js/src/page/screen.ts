@@ -7,7 +7,7 @@ import type { Survey } from "../ui/content/payload.ts";
 import { createSpeech, type Speech } from "../ui/content/speech.ts";
 import { sheet } from "../ui/frame/styles.ts";
 import { applyTheme } from "../ui/frame/theme.ts";
-import { button, headline, logo } from "../ui/frame/view.ts";
+import { builtIn, button, headline, logo } from "../ui/frame/view.ts";
 import { type Phrase, type Phrases, phrasesFor } from "./phrases.ts";
 
 export interface Message {
@@ -109,7 +109,7 @@ export function createScreen(main: HTMLElement): Screen {
     showCard(({ element }) => {
       const isOwnText = phrase === "thanks" && !!speech.text(survey.thanks);
       const { lang, dir } = isOwnText ? speech : phrases;
-      const text = isOwnText ? headline(speech, survey.thanks, true) : headline(speech, phrases.text(phrase));
+      const text = isOwnText ? headline(speech, survey.thanks, true) : headline(speech, builtIn(speech, phrases.text(phrase)));
       Object.assign(element, { lang, dir });
       element.classList.add("message");
       element.classList.toggle("provisional", !!isProvisional);

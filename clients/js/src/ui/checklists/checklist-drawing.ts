@@ -4,7 +4,7 @@
 import type { Checklist, ChecklistItem } from "../content/payload.ts";
 import type { Speech } from "../content/speech.ts";
 import { icon, link, make, redraw } from "../frame/dom.ts";
-import { button, cross, headline, logo, paragraph } from "../frame/view.ts";
+import { button, content, cross, headline, logo, paragraph } from "../frame/view.ts";
 
 const TICK = "M6 12.5l4 4 8-9";
 const CHEVRON = "M6 9l6 6 6-6";
@@ -58,7 +58,7 @@ function makeToggle(
 }
 
 function makeLauncher(drawing: Drawing): HTMLElement {
-  const title = drawing.speech.text(drawing.checklist.title);
+  const title = content(drawing.speech, drawing.checklist.title);
   const attributes = { id: "title", class: "button launcher", part: "launcher", tabindex: 0 };
   return makeToggle(drawing, attributes, icon(TICK), !!title && make("span", {}, title), " ", makeFraction(drawing));
 }
@@ -66,7 +66,7 @@ function makeLauncher(drawing: Drawing): HTMLElement {
 function makeBody(drawing: Drawing): HTMLElement {
   const { checklist, speech, isDone } = drawing;
   const title = speech.text(checklist.title);
-  const heading = headline(speech, title);
+  const heading = headline(speech, checklist.title);
   const filled = make("i", {});
   filled.style.width = `${(100 * countTicked(drawing)) / checklist.items.length}%`;
   const meter = make("p", { class: "meter" }, make("span", { class: "bar", part: "progress" }, filled));
@@ -100,15 +100,15 @@ function makeItem({ speech, ticks, isTickedByClick, activate }: Drawing, item: C
   const mark = isTicked
     ? make("span", { class: "mark", role: "img", "aria-label": speech.word("done") }, icon(TICK))
     : make("span", { class: "mark" });
-  const content = document.createDocumentFragment();
-  content.append(mark, make("span", {}, speech.text(item.text)));
+  const label = document.createDocumentFragment();
+  label.append(mark, make("span", {}, content(speech, item.text)));
   const className = isTicked ? "item ticked" : "item";
   const style = { class: className, part: className };
   const control = { ...style, name: `item-${item.id}`, click: () => activate(item) };
 
   const opensCampaign = item.request !== undefined;
-  const anchor = opensCampaign ? undefined : link(item.href, control, content);
+  const anchor = opensCampaign ? undefined : link(item.href, control, label);
   if (anchor) return anchor;
-  if (opensCampaign || isTickedByClick(item)) return make("button", { type: "button", ...control }, content);
-  return make("div", style, content);
+  if (opensCampaign || isTickedByClick(item)) return make("button", { type: "button", ...control }, label);
+  return make("div", style, label);
 }

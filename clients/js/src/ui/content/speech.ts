@@ -1,8 +1,8 @@
 /**
  * In which language a view speaks: which of a payload's texts are shown, and the kit's own few words.
  */
-import { chooseLanguage, tagOf } from "./language.ts";
-import { isChecklist, type Payload, type Survey, type Texts, type Tour } from "./payload.ts";
+import { chooseLanguage, chooseOrFallBack, directionOf, languagesIn, originalLanguage, tagOf } from "./language.ts";
+import type { Payload, Texts } from "./payload.ts";
 
 export interface Speech {
   readonly lang: string;
@@ -10,6 +10,8 @@ export interface Speech {
   readonly isMarkdown: boolean;
   /** A text of the payload; empty where there is none. */
   text(texts: Texts | undefined): string;
+  /** The language of what `text` returns. It differs from `lang` for an untranslated text. */
+  langOf(texts: Texts | undefined): string;
   word(word: Word, count?: number | string): string;
   /** Like `word`, but empty instead of English if the language has no built-in labels. */
   hint(word: Word, count?: number | string): string;
@@ -39,28 +41,23 @@ const WORDS: Readonly<Record<string, string>> = {
   ko: "닫기|뒤로|다음|건너뛰기|보내기|완료|기타|#개 이상 선택하세요.|#개까지 선택하세요.|열기|이 질문에 답해 주세요.|형식을 확인해 주세요.|최대 길이에 도달했습니다.|답변이 아직 전송되지 않았습니다.|접기|다시 보지 않기|지금은 사용할 수 없습니다.|이미 완료했습니다.|지우기|선택 사항|구체적으로 입력해 주세요.|최대 #자입니다.|#개 선택하세요.|강조 표시된 항목을 클릭해 계속하세요.",
 };
 
-const isRightToLeft = (lang: string): boolean => /^(ar|fa|he|iw|ps|sd|ug|ur|yi)\b/i.test(lang);
-
 /** `preferred`: the person's languages, the best first. */
 export function createSpeech(payload: Payload, preferred: readonly string[]): Speech {
-  const own = typeof payload.lang === "string" ? [payload.lang] : [];
-  const langOf = (texts: object): string => chooseLanguage(Object.keys(texts), [...preferred, ...own]) ?? (Object.keys(texts)[0] as string);
-  const parts = (payload as Survey).questions ?? (payload as Tour).stops ?? [];
-  // One language for the whole view: that of the first text that comes in several.
-  const itemTexts = isChecklist(payload) ? payload.items.map((item) => item.text) : [];
-  const sample = [payload.title, payload.text, ...parts.map((part) => part.title), ...itemTexts].find((texts) => texts && typeof texts === "object");
-  const lang = tagOf(sample ? langOf(sample as object) : (own[0] ?? preferred[0] ?? "en"));
+  const original = originalLanguage(payload) ?? preferred[0] ?? "en";
+  const lang = tagOf(chooseOrFallBack(languagesIn(payload, original), [...preferred, original]) ?? original);
+  const keyOf = (texts: object): string => chooseOrFallBack(Object.keys(texts), [lang, original]) ?? original;
   const labelLang = chooseLanguage(Object.keys(WORDS), [lang]);
   const words = (WORDS[labelLang ?? "en"] as string).split("|");
   const word: Speech["word"] = (name, count) => (words[NAMES.indexOf(name)] as string).replace("#", String(count));
   return {
     lang,
-    dir: isRightToLeft(lang) ? "rtl" : "ltr",
+    dir: directionOf(lang),
     isMarkdown: payload.format === "markdown",
     text(texts) {
-      const text = texts && typeof texts === "object" ? texts[langOf(texts)] : texts;
+      const text = texts && typeof texts === "object" ? texts[keyOf(texts)] : texts;
       return typeof text === "string" ? text : "";
     },
+    langOf: (texts) => tagOf(texts && typeof texts === "object" ? keyOf(texts) : original),
     word,
     hint: labelLang ? word : () => "",
   };

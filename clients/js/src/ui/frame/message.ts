@@ -4,7 +4,7 @@
 import { followLink, listen, make, redraw } from "./dom.ts";
 import { isModified } from "../host-page/navigation.ts";
 import type { Button, Message } from "../content/payload.ts";
-import { button, cross, headline, logo, onPages, paragraph, picture, type Stage, type View } from "./view.ts";
+import { button, content, cross, headline, logo, onPages, paragraph, picture, type Stage, type View } from "./view.ts";
 
 export function createMessage({ subject, panel, speech: speechOf, over, openCampaign, beforeAction }: Stage): View {
   const payload = (): Message => subject.payload as Message;
@@ -43,9 +43,9 @@ export function createMessage({ subject, panel, speech: speechOf, over, openCamp
         }
         over();
       };
-      const all = buttons().map((one, at) => button(speech.text(one.text), at ? "quiet" : "", `button${at}`, click(at, one), one.href));
+      const all = buttons().map((one, at) => button(content(speech, one.text), at ? "quiet" : "", `button${at}`, click(at, one), one.href));
       // Without a title its text is what names it.
-      const body = make("div", { class: name ? "body" : "body plain" }, logo(payload()), headline(speech, name || text, !name), !!name && paragraph(speech, text), picture(speech, image));
+      const body = make("div", { class: name ? "body" : "body plain" }, logo(payload()), headline(speech, name ? title : text, !name), !!name && paragraph(speech, text), picture(speech, image));
       redraw(panel.element, false, make("div", { class: "line" }, body, make("div", { class: "foot" }, ...all), isClosable() && cross(speech, close)));
     },
   };

@@ -8,6 +8,7 @@ import { icon, link, make } from "./dom.ts";
 import type { DraftStore } from "../drafts/draft.ts";
 import { markdown } from "./markdown.ts";
 import type { Panel } from "./panel.ts";
+import { directionOf } from "../content/language.ts";
 import type { Image, Payload, Texts } from "../content/payload.ts";
 import { belongs } from "../content/where.ts";
 import type { Speech } from "../content/speech.ts";
@@ -92,8 +93,16 @@ export const onPages =
 
 export const cross = (speech: Speech, close: () => void): HTMLElement => make("button", { type: "button", class: "close", part: "close", name: "close", "aria-label": speech.word("close"), click: close }, icon(CROSS));
 
-/** Only body text can be formatted. */
-const content = (speech: Speech, texts: Texts | undefined, isBody: boolean): Node | string => (isBody && speech.isMarkdown ? markdown(speech.text(texts)) : speech.text(texts));
+/** Returns a text of the payload. An untranslated one has its own language and direction. Only body text can be formatted. */
+export function content(speech: Speech, texts: Texts | undefined, isBody = false): Node | string {
+  const text = speech.text(texts);
+  const lang = speech.langOf(texts);
+  const formatted = isBody && speech.isMarkdown ? markdown(text) : text;
+  return text && lang !== speech.lang ? make("bdi", { lang, dir: directionOf(lang) }, formatted) : formatted;
+}
+
+/** Marks a built-in label as being in the view's language. A plain string would count as untranslated. */
+export const builtIn = ({ lang }: Speech, label: string): Texts => ({ [lang]: label });
 
 /** The heading, which takes the focus when something new is shown. */
 export const headline = (speech: Speech, texts: Texts | undefined, isBody = false): HTMLElement => make("h2", { id: "title", part: "title", tabindex: -1 }, content(speech, texts, isBody));
@@ -113,7 +122,7 @@ export const logo = ({ theme }: Payload): HTMLElement | false => imageBox("logo"
 export const picture = (speech: Speech, image: Image | undefined): HTMLElement | false => imageBox("image", image?.url, speech.text(image?.alt));
 
 /** A button, or a link that looks like one, if `href` is one that is safe to follow. `look`: primary unless it says `quiet` or `bare`. */
-export function button(text: string, look: string, name: string, click: ((event: Event) => void) | undefined, href?: string, isApart?: boolean): HTMLElement {
+export function button(text: Node | string, look: string, name: string, click: ((event: Event) => void) | undefined, href?: string, isApart?: boolean): HTMLElement {
   const attributes = { class: `button ${look}`, part: `button ${look}`, name, click };
   return link(href, attributes, text, isApart) ?? make("button", { type: click ? "button" : "submit", ...attributes }, text);
 }

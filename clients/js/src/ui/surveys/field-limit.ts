@@ -14,20 +14,16 @@ const accepted = new WeakMap<Field, string>();
  */
 export function limitEdit(field: Field, maxLength: number, fits: () => boolean): boolean {
   const before = accepted.get(field) ?? field.defaultValue;
-  const { value, selectionEnd: caret } = field;
-  if (caret === null) {
-    // An email field does not reveal its caret, so the whole edit is undone.
-    if (value.length > before.length && !fits()) field.value = before;
-  } else {
-    // The inserted text ends at the caret.
-    let start = 0;
-    while (start < before.length - (value.length - caret) && before[start] === value[start]) start++;
-    for (let end = caret; end > start && !fits(); ) {
-      let from = Math.max(start, end - Math.max(1, field.value.length - maxLength));
-      if ((value.codePointAt(from - 1) ?? 0) > 0xffff) from--;
-      field.setRangeText("", from, end, "end");
-      end = from;
-    }
+  const { value } = field;
+  const caret = field.selectionEnd ?? value.length;
+  // The inserted text ends at the caret.
+  let start = 0;
+  while (start < before.length - (value.length - caret) && before[start] === value[start]) start++;
+  for (let end = caret; end > start && !fits(); ) {
+    let from = Math.max(start, end - Math.max(1, field.value.length - maxLength));
+    if ((value.codePointAt(from - 1) ?? 0) > 0xffff) from--;
+    field.setRangeText("", from, end, "end");
+    end = from;
   }
   accepted.set(field, field.value);
   return field.value !== value;

@@ -4,8 +4,9 @@
 import { type Answer, type Answers, isMasked, MAX_BYTES } from "../drafts/answers.ts";
 import { icon, make } from "../frame/dom.ts";
 import { parseNumber, suggestNumbers } from "./numbers.ts";
-import type { Choice, Question } from "../content/payload.ts";
+import type { Choice, Question, Texts } from "../content/payload.ts";
 import type { Speech } from "../content/speech.ts";
+import { builtIn, content } from "../frame/view.ts";
 
 const STAR = "M12 3.2l2.7 5.6 6.1.8-4.5 4.3 1.1 6.1-5.4-3-5.4 3 1.1-6.1L3.2 9.6l6.1-.8z";
 
@@ -42,6 +43,9 @@ export function shuffled(question: Question, ranks = new Map<string, number>()):
   return { ...question, choices: choices.map((choice) => (isExclusive(question, choice.id) ? choice : (movable.shift() as Choice))) };
 }
 
+/** Like a browser's rule for an email field, but with the letters of every script. */
+const EMAIL = /^[^\s@,;:<>()[\]\\"]+@[\p{L}\p{M}\p{N}-]+(\.[\p{L}\p{M}\p{N}-]+)*$/u;
+
 /** A masked text is the placeholder of an empty field, so that typing replaces all of it. */
 const splitMask = (answer: Answer | undefined): { value: string; placeholder: string | false } =>
   isMasked(answer) ? { value: "", placeholder: answer as string } : { value: (answer as string) ?? "", placeholder: false };
@@ -66,7 +70,7 @@ function rating(question: Question, speech: Speech, answer: Answer, suffix: stri
   light(typeof answer === "number" ? answer : -1);
   const changed = (): void => light(Number(scale.querySelector<HTMLInputElement>(":checked")?.value));
   const scale = make("div", { class: `scale ${isDrawn ? look : "numbers"}`, part: "scale", input: changed }, ...labels);
-  return make("div", {}, scale, ends.some(Boolean) && make("div", { class: "ends", "aria-hidden": "true" }, ...ends.map((end) => make("span", {}, end))));
+  return make("div", {}, scale, ends.some(Boolean) && make("div", { class: "ends", "aria-hidden": "true" }, ...[low, high].map((end) => make("span", {}, content(speech, end)))));
 }
 
 function choices(question: Question, speech: Speech, answer: Answer, own: Answer | undefined, suffix: string): HTMLElement {
@@ -77,7 +81,7 @@ function choices(question: Question, speech: Speech, answer: Answer, own: Answer
   const all = [...choices];
   // "None of these" also refers to Other, so it stays last.
   const otherIndex = choices.map(({ id }) => isExclusive(question, id)).lastIndexOf(false) + 1;
-  if (other) all.splice(otherIndex, 0, { id: "other", text: speech.word("other") });
+  if (other) all.splice(otherIndex, 0, { id: "other", text: builtIn(speech, speech.word("other")) });
   const showWriteIn = (): void => {
     words.hidden = !list.querySelector("[value=other]:checked");
     words.required = !words.hidden && !isMasked(own);
@@ -101,7 +105,7 @@ function choices(question: Question, speech: Speech, answer: Answer, own: Answer
         "label",
         { class: "choice", part: "choice" },
         make("input", { type: type === "one" ? "radio" : "checkbox", name: ANSWER + suffix, value: id, required: type === "one" && !optional, checked: chosen.includes(id) }),
-        make("span", {}, speech.text(text)),
+        make("span", {}, content(speech, text)),
       ),
     ),
   );
@@ -111,12 +115,11 @@ function choices(question: Question, speech: Speech, answer: Answer, own: Answer
 }
 
 /** Returns a question's help text. Without one, a multiple-choice question states its limits. */
-export function helpOf({ type, text, min, max, choices = [], other }: Question, speech: Speech): string {
-  const help = speech.text(text);
-  if (help || type !== "some") return help;
+export function helpOf({ type, text, min, max, choices = [], other }: Question, speech: Speech): Texts | undefined {
+  if (speech.text(text) || type !== "some") return text;
   const count = choices.filter(({ exclusive }) => !exclusive).length + (other ? 1 : 0);
   const [least, most] = [within(min, 1, count, 1), within(max, 1, count, count)];
-  return least > 1 || most < count ? speech.hint("choose", least < most ? `${least}–${most}` : least) : "";
+  return least > 1 || most < count ? builtIn(speech, speech.hint("choose", least < most ? `${least}–${most}` : least)) : undefined;
 }
 
 /** Returns the attributes that give a control or group its question's title, help text and error. */
@@ -133,9 +136,9 @@ function text(question: Question, answer: Answer, suffix: string): HTMLElement {
     const inputmode = !/iPhone/.test(navigator.userAgent) && "decimal";
     return make("input", { ...common, type: "text", inputmode, autocomplete: "off", value });
   }
-  // Nobody types `https://`, and a browser would insist on it.
-  const type = /^(email|tel)$/.test(input) ? input : "text";
-  return make("input", { ...common, type, inputmode: input === "url" && "url", autocomplete: /^(email|tel|url)$/.test(input) && input, value });
+  // A field of type `url` would insist on `https://`. One of type `email` would convert `müller.de` to punycode.
+  const address = /^(email|url)$/.test(input) && { inputmode: input, autocapitalize: "off", autocorrect: "off", spellcheck: "false" };
+  return make("input", { ...common, ...address, type: input === "tel" ? input : "text", autocomplete: /^(email|tel|url)$/.test(input) && input, value });
 }
 
 /** Returns a question's controls, unless its type is `info`. `suffix` distinguishes the questions of one form. */
@@ -171,8 +174,10 @@ export function stored(question: Question, speech: Speech, answers: Answers): An
 /** Returns what is wrong with the answer, or an empty string. The browser's own messages are in the wrong language. */
 export function fault(question: Question, speech: Speech, container: Element, answer: Answer): string {
   const wrong = container.querySelector<HTMLInputElement>("input:invalid,textarea:invalid");
-  if (wrong?.validity.typeMismatch) return `${speech.word("format")} (name@example.com)`;
   if (wrong) return speech.word(wrong.matches(".own") ? "specify" : "required");
+  if (question.input === "email" && typeof answer === "string" && !isMasked(answer) && !EMAIL.test(answer.trim())) {
+    return `${speech.word("format")} (name@example.com)`;
+  }
   if (asksNumber(question) && typeof answer === "string" && !isMasked(answer) && !parseNumber(answer, numberLangs(speech))) {
     return `${speech.word("format")} (${suggestNumbers(answer, speech.lang).join(" / ")})`;
   }

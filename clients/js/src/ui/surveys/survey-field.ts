@@ -7,7 +7,7 @@ import { limitEdit } from "./field-limit.ts";
 import type { Question } from "../content/payload.ts";
 import { controls, fault, helpOf, maxLengthOf, read } from "./questions.ts";
 import type { Speech } from "../content/speech.ts";
-import { button, headline, paragraph, picture } from "../frame/view.ts";
+import { button, content, headline, paragraph, picture } from "../frame/view.ts";
 
 export interface FieldOptions {
   readonly question: Question;
@@ -43,7 +43,7 @@ const UNDO = "M9 14L4 9l5-5M4 9h10a5.5 5.5 0 0 1 0 11h-3";
 export const isLink = ({ type, href }: Question): boolean => type === "info" && !!href;
 
 export const linkButton = ({ button: label, href }: Question, speech: Speech, look: string, click: () => void): HTMLElement =>
-  button(speech.text(label) || speech.word("open"), look, "link", click, href, true);
+  button(content(speech, label) || speech.word("open"), look, "link", click, href, true);
 
 export function createField({ question, speech, values, suffix, isShared, hasRoom }: FieldOptions): Field {
   const { id, type, optional } = question;
@@ -85,7 +85,7 @@ export function createField({ question, speech, values, suffix, isShared, hasRoo
     element.classList.toggle("answered", answer() !== null);
     if (event.isComposing) return;
     if (control.matches(".field") && limitEdit(control, maxLength, () => fits(control.value, true))) {
-      // An email field rejects the whole edit, so its length may be below the limit.
+      // A character of two code units may not fit, so the length can be below the limit.
       setError(limitMessage(fits(control.value.padEnd(maxLength), true) ? maxLength : control.value.length));
     } else setError(type === "some" && [answer()].flat().length > Number(question.max) ? speech.word("most", question.max) : "");
   };

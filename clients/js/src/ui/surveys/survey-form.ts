@@ -8,7 +8,7 @@ import { countFault, stored } from "./questions.ts";
 import type { Speech } from "../content/speech.ts";
 import { createField, type Field, isLink, linkButton } from "./survey-field.ts";
 import { shareScale } from "./survey-pages.ts";
-import { button } from "../frame/view.ts";
+import { button, content } from "../frame/view.ts";
 
 export interface FormOptions {
   readonly page: readonly Question[];
@@ -121,8 +121,8 @@ export function createForm({ page, speech, values, header, intro, isClosable, en
     if (targets.length && !event.repeat && !targets.some((target) => target.focus())) submitButton.focus();
   };
 
+  const isRead = last.type === "info" && !isLink(last);
   const submitLabel = (): string => {
-    const isRead = last.type === "info" && !isLink(last);
     const answer = isRead ? "clicked" : (input()[last.id] ?? null);
     // A required question cannot be skipped, and white space is not an answer.
     const sent = `${answer ?? ""}`.trim() ? answer : last.optional || isLink(last) ? null : "";
@@ -137,7 +137,7 @@ export function createForm({ page, speech, values, header, intro, isClosable, en
   /** The user cannot read a masked text, so skipping its question keeps it. */
   const skip = (): void => onSend(Object.fromEntries(page.map(({ id }) => [id, isMasked(values[id]) ? (values[id] as string) : null])));
   const endsWithLink = !isShared && isLink(last);
-  const submitButton = button(submitLabel(), endsWithLink ? "quiet" : "", "next", undefined);
+  const submitButton = button((isRead && content(speech, last.button)) || submitLabel(), endsWithLink ? "quiet" : "", "next", undefined);
   // The controls of a long page must not scroll under the close button, so that gets a row of its own.
   const hasHead = isClosable && (isShared || !!last.choices);
   const pinsTitle = !isShared && !intro && !header.some(Boolean) && speech.text(last.title).length <= MAX_PINNED_TITLE_LENGTH;

@@ -13,7 +13,7 @@ import type { Speech } from "../content/speech.ts";
 import { createForm, type SurveyForm } from "./survey-form.ts";
 import { pageAt, pageStart } from "./survey-pages.ts";
 import { startTimer } from "../frame/timer.ts";
-import { button, cross, headline, logo, onPages, overline, paragraph, type Stage, type View } from "../frame/view.ts";
+import { builtIn, button, cross, headline, logo, onPages, overline, paragraph, type Stage, type View } from "../frame/view.ts";
 
 /** So many bytes each question that is still to come can count on. */
 const SPARE_BYTES = 48;
@@ -198,7 +198,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
   };
 
   const drawThanks = (speech: Speech): Node[] => [
-    make("div", { class: "body" }, logo(payload()), headline(speech, subject.saved === false ? speech.word("unsent") : payload().thanks, true)),
+    make("div", { class: "body" }, logo(payload()), headline(speech, subject.saved === false ? builtIn(speech, speech.word("unsent")) : payload().thanks, true)),
     make("div", { class: "foot" }, button(speech.word("close"), "quiet", "close", close)),
   ];
 
