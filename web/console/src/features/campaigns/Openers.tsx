@@ -5,7 +5,7 @@ import type { ReactNode } from "react";
 import { Link } from "react-router";
 import { campaignsQuery } from "@/api/campaigns";
 import type { Campaign } from "@/api/types";
-import { asBuiltIn, CHECKLIST, isMessage, isMessageKind, textOf } from "@/features/content/payload";
+import { asBuiltIn, CHECKLIST, isMessage, isMessageKind, originalLanguage, textOf } from "@/features/content/payload";
 import { formatList } from "@/lib/format";
 import { campaignPath } from "@/lib/paths";
 import { Notice } from "@/ui/Notice";
@@ -23,7 +23,9 @@ function labelsOf({ engagement, variants }: Campaign, id: string): string[] {
   const labels = [engagement, ...(variants ?? [])].flatMap((content) => {
     const view = asBuiltIn(content?.payload);
     const controls = view?.kind === CHECKLIST ? view.items : (view && isMessage(view) && view.buttons) || [];
-    return controls.filter(({ request }) => request === id).map(({ text }) => `“${textOf(text, view?.lang)}”`);
+    return controls
+      .filter(({ request }) => request === id)
+      .map(({ text }) => `“${textOf(text, originalLanguage(view ?? {}))}”`);
   });
   return [...new Set(labels)];
 }

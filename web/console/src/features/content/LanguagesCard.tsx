@@ -12,10 +12,12 @@ import { TextInputs } from "./fields/inputs";
 import type { ContentForm } from "./form";
 import { inspectView } from "./kinds";
 import {
+  intendedLanguage,
   languagesIn,
   languagesOf,
   missingTexts,
   removeLanguage,
+  renameLanguage,
   restoreLanguage,
   setOriginalLanguage,
 } from "./languages";
@@ -43,7 +45,8 @@ interface LanguagesProps {
 
 export function LanguagesCard({ payload, added = [], sources = {}, update }: LanguagesProps): ReactNode {
   const used = languagesIn(inspectView(bindPayload(payload)).texts);
-  const [original, ...translations] = languagesOf(payload, [...added, ...used]);
+  const languages = languagesOf(payload, [...added, ...used]);
+  const [original, ...translations] = languages;
   const [selected, setSelected] = useState("");
   const [removing, setRemoving] = useState<string | null>(null);
   const picker = useRef<HTMLSelectElement>(null);
@@ -59,14 +62,16 @@ export function LanguagesCard({ payload, added = [], sources = {}, update }: Lan
     card?.setAttribute("open", "");
     card?.querySelector<HTMLElement>("input, textarea, button")?.focus();
   }
+  function rename(from: string, to: string): void {
+    const renamed = translations.map((lang) => (lang === from ? to : lang));
+    update({ content: renameLanguage(payload, from, to), lang: undefined, translations: renamed });
+    picker.current?.focus();
+  }
   function restore({ lang, before, sources }: RemovedLanguage): void {
     update({ content: restoreLanguage(payload, before, lang), translations: [...translations, lang], sources });
     picker.current?.focus();
   }
-  const undo = useUndo(
-    restore,
-    ({ lang }) => [original, ...translations].includes(lang) && "The campaign has that language again.",
-  );
+  const undo = useUndo(restore, ({ lang }) => languages.includes(lang) && "The campaign has that language again.");
   function remove(lang: string): void {
     const own = Object.entries(trackSources(sources, payload)).filter(([key]) => key.startsWith(`${lang}:`));
     undo.remember(languageName(lang), { lang, before: payload, sources: Object.fromEntries(own) });
@@ -100,6 +105,15 @@ export function LanguagesCard({ payload, added = [], sources = {}, update }: Lan
         <Button disabled={!unused.some(([lang]) => lang === selected)} onClick={add}>
           Add language
         </Button>
+        {languages.map((lang) => {
+          const intended = intendedLanguage(lang);
+          if (!intended || languages.includes(intended)) return null;
+          return (
+            <Button key={lang} onClick={() => rename(lang, intended)}>
+              Change “{lang}” to {languageName(intended)}
+            </Button>
+          );
+        })}
       </div>
       {translations.map((lang) => (
         <Translation

@@ -1,11 +1,12 @@
 import { expect, test } from "vitest";
+import languageCases from "../../../../../src/protocol/kinds/languages/cases.json";
 import pageCases from "../../../../../src/protocol/kinds/where-cases.json";
 import { bindPayload } from "./binding";
 import { checkPages } from "./checks";
 import { applyContent, toContentForm } from "./form";
-import { removeLanguage, setOriginalLanguage } from "./languages";
+import { removeLanguage, renameLanguage, setOriginalLanguage } from "./languages";
 import { translationsOf } from "./outdated";
-import { asBuiltIn } from "./payload";
+import { asBuiltIn, originalLanguage, textOf } from "./payload";
 import { repairPages } from "./questions/branches";
 import { TEMPLATES } from "./templates";
 
@@ -100,6 +101,20 @@ test("languages can be relabelled and removed", () => {
     title: "A",
     text: "C",
   });
+});
+
+test.each(languageCases.views)("the console shows the node's originals: $name", ({ payload, original }) => {
+  const titles = [payload.title, payload.questions[0].title];
+  expect(titles.map((title) => textOf(title, originalLanguage(payload)))).toEqual(original);
+});
+
+test("a country code is flagged with its language, and can be changed to it", () => {
+  const payload = { kind: "toast", lang: "en", title: { en: "A", ua: "B" } };
+  const message = expect.stringContaining("Use “uk” for Ukrainian");
+  expect(edit({ payload }, payload).problems).toEqual([{ path: "engagement.payload.lang", message, isWarning: true }]);
+  const changed = renameLanguage(payload, "ua", "uk");
+  expect(changed).toEqual({ ...payload, title: { en: "A", uk: "B" } });
+  expect(edit({ payload }, changed).problems).toEqual([]);
 });
 
 test.each([

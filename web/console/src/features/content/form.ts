@@ -7,7 +7,7 @@ import { at, bindPayload, optionalObject, PAYLOAD_PATH, patch } from "./binding"
 import { checkDisplay, errorIf, warningIf } from "./checks";
 import { completeIds } from "./ids";
 import { inspectView } from "./kinds";
-import { checkTexts, languagesOf } from "./languages";
+import { checkCountryCodes, checkTexts, languagesOf } from "./languages";
 import type { Sources } from "./outdated";
 import { asBuiltIn, isKind, isMessage, type MessageButton, type Payload } from "./payload";
 import { defaultSettleOn, defaultSteps, type SettleOn } from "./settling";
@@ -66,6 +66,7 @@ export function applyContent(
   const inspection = inspectView(binding);
   const problems = [
     ...checkTexts(inspection.texts, languagesOf(view, form.translations)),
+    ...checkCountryCodes(languagesOf(view)),
     ...inspection.problems,
     ...checkDisplay(binding),
     ...checkTheme(optionalObject(at(binding, "theme"))),

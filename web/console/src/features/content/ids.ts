@@ -1,7 +1,7 @@
 // An ID such as `dark_mode_k3j9x` is readable in exports, and its random suffix keeps it from being reused.
 
 import { hashText } from "@/lib/hash";
-import { CHECKLIST, type Payload, type Texts, textOf } from "./payload";
+import { CHECKLIST, originalLanguage, type Payload, type Texts, textOf } from "./payload";
 
 const SUFFIX = /^_[a-z0-9]{5}$/;
 const SLUG_MAX = 26;
@@ -38,7 +38,10 @@ export function completeIds(payload: Payload, saved: Payload | null): Payload {
   const ids = new Map<unknown, string>();
   for (const { id = "", text } of identifiedItems(payload)) {
     if (!SUFFIX.test(id)) continue;
-    ids.set(id, savedIds.find((savedId) => savedId?.endsWith(id)) ?? toSlug(textOf(text, payload.lang)) + id);
+    ids.set(
+      id,
+      savedIds.find((savedId) => savedId?.endsWith(id)) ?? toSlug(textOf(text, originalLanguage(payload))) + id,
+    );
   }
   // Branches refer to the IDs too.
   return ids.size === 0 ? payload : JSON.parse(JSON.stringify(payload, (_, value) => ids.get(value) ?? value));

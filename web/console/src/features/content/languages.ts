@@ -1,9 +1,10 @@
 import { formatNumber, plural } from "@/lib/format";
 import type { Problem } from "@/ui/Field";
-import { bindPayload } from "./binding";
+import countryCodes from "../../../../../src/protocol/kinds/languages/country-codes.json";
+import { bindPayload, PAYLOAD_PATH } from "./binding";
 import { errorIf } from "./checks";
 import { inspectView } from "./kinds";
-import { languageName, type Payload, type Texts } from "./payload";
+import { languageName, originalLanguage, type Payload, type Texts } from "./payload";
 import { byLanguage, MAX_LENGTH, type TextEntry, textPath, withText } from "./texts";
 
 export const languagesIn = (entries: TextEntry[]): string[] =>
@@ -12,7 +13,7 @@ export const languagesIn = (entries: TextEntry[]): string[] =>
 /** Returns the original language, followed by those that users can read or that were `added` in the form. */
 export function languagesOf(payload: Payload, added: string[] = []): [string, ...string[]] {
   const used = languagesIn(inspectView(bindPayload(payload)).texts.filter(({ isFromApp }) => !isFromApp));
-  const original = payload.lang ?? used[0] ?? "en";
+  const original = originalLanguage(payload) ?? "en";
   return [original, ...new Set([...added, ...used].filter((lang) => lang !== original))];
 }
 
@@ -66,12 +67,32 @@ export function restoreLanguage(payload: Payload, before: Payload, lang: string)
   return result;
 }
 
-/** Declares that the original texts are written in `lang`, which must have no translations. */
-export function setOriginalLanguage(payload: Payload, lang: string): Payload {
+/** Declares that the texts in the language `from` are written in `to`, which must have no texts. */
+export function renameLanguage(payload: Payload, from: string, to: string): Payload {
   const [original] = languagesOf(payload);
   const rename = (texts: Record<string, string>): Texts =>
-    Object.fromEntries(Object.entries(texts).map(([tag, text]) => [tag === original ? lang : tag, text]));
-  return { ...mapTranslated(payload, rename), lang };
+    Object.fromEntries(Object.entries(texts).map(([tag, text]) => [tag === from ? to : tag, text]));
+  return { ...mapTranslated(payload, rename), lang: from === original ? to : original };
+}
+
+/** Declares that the original texts are written in `lang`, which must have no translations. */
+export const setOriginalLanguage = (payload: Payload, lang: string): Payload =>
+  renameLanguage(payload, languagesOf(payload)[0], lang);
+
+/** If a tag starts with a country code instead of a language, returns the tag that was probably meant. */
+export function intendedLanguage(tag: string): string | undefined {
+  const intended: Record<string, string> = countryCodes;
+  return intended[tag.toLowerCase().split("-")[0] ?? ""];
+}
+
+/** Returns a warning per country code. The node rejects it, unless the stored campaign already has it. */
+export function checkCountryCodes(languages: string[]): Problem[] {
+  return languages.flatMap((tag) => {
+    const intended = intendedLanguage(tag);
+    if (!intended) return [];
+    const message = `“${tag}” is a country code, so it matches no user. Use “${intended}” for ${languageName(intended)}.`;
+    return { path: `${PAYLOAD_PATH}.lang`, message, isWarning: true };
+  });
 }
 
 /** Returns an error per empty or overlong text, and a warning per incomplete language. */

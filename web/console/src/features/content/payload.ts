@@ -2,7 +2,10 @@
 
 import type { Campaign, Definition } from "@/api/types";
 import { isObject } from "@/lib/json";
+import { chooseOrFallBack, originalLanguage } from "../../../../../clients/js/src/ui/content/language";
 import { SHAPES } from "./shapes";
+
+export { originalLanguage };
 
 /** A string, or one string per language. */
 export type Texts = string | Record<string, string>;
@@ -221,9 +224,10 @@ export function slotOf(view: Payload): Slot | "checklist" {
   return (view.kind !== "tour" && view.slot) || defaultSlot(view.kind);
 }
 
-/** Returns the text in `lang`, or else in its first language. Pass the payload's `lang` for the original text. */
+/** Returns the text that a view in `lang` shows. Pass the payload's `originalLanguage` for the original text. */
 export function textOf(texts: Texts | undefined, lang: string | undefined): string {
-  return typeof texts === "object" ? (texts[lang ?? ""] ?? Object.values(texts)[0] ?? "") : (texts ?? "");
+  if (typeof texts !== "object") return texts ?? "";
+  return texts[chooseOrFallBack(Object.keys(texts), lang ? [lang] : []) ?? ""] ?? "";
 }
 
 /** Returns the lowest and the highest rating. */

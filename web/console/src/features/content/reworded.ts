@@ -7,7 +7,7 @@
 import type { Definition } from "@/api/types";
 import { editDistance } from "@/lib/closeMatch";
 import { deriveChoiceId } from "./ids";
-import { asBuiltIn, type Question, textOf } from "./payload";
+import { asBuiltIn, originalLanguage, type Question, textOf } from "./payload";
 
 export interface RewordedChoice {
   questionId: string;
@@ -51,7 +51,8 @@ export function findReworded(current: Definition, next: Definition): RewordedCho
     const savedChoices = choicesOf(saved.questions.find(({ id }) => id === question.id));
     return choicesOf(question).flatMap(({ id, text }) => {
       const earlier = savedChoices.find((choice) => choice.id === id);
-      const [before, after] = [textOf(earlier?.text, saved.lang), textOf(text, saved.lang)];
+      const lang = originalLanguage(saved);
+      const [before, after] = [textOf(earlier?.text, lang), textOf(text, lang)];
       return earlier && !isSameWording(before, after) ? { questionId: question.id, id, before, after } : [];
     });
   });

@@ -36,7 +36,7 @@ export function byLanguage(texts: Texts | undefined, original: string): Map<stri
 export function withText(texts: Texts | undefined, lang: string, text: string, original: string): Texts | undefined {
   const filled = [...byLanguage(texts, original).set(lang, text)].filter(([, value]) => value !== "");
   if (filled.every(([tag]) => tag === original)) return filled[0]?.[1];
-  // The views fall back to the first entry if the payload has no `lang`.
+  // Without `lang` and English, the first entry is the original.
   return Object.fromEntries(filled.sort(([a], [b]) => Number(b === original) - Number(a === original)));
 }
 

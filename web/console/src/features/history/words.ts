@@ -1,6 +1,13 @@
 // Describes the values and list items of a payload for a comparison.
 
-import { languageName, type Payload, type Question, type Texts, textOf } from "@/features/content/payload";
+import {
+  languageName,
+  originalLanguage,
+  type Payload,
+  type Question,
+  type Texts,
+  textOf,
+} from "@/features/content/payload";
 import { describeBranch } from "@/features/content/questions/branches";
 import { formatList, humanize, plural } from "@/lib/format";
 import { isObject } from "@/lib/json";
@@ -22,7 +29,7 @@ export function display(value: unknown, field = ""): string | undefined {
 
 /** `“Why?” (German: “Warum?”)` */
 function quote(texts: Texts, view: Payload): string {
-  const original = textOf(texts, view.lang);
+  const original = textOf(texts, originalLanguage(view));
   const translations = Object.entries(isObject(texts) ? texts : {})
     .filter(([, text]) => text !== original)
     .map(([lang, text]) => `${languageName(lang)}: “${text}”`);

@@ -2,7 +2,7 @@ import { formatList } from "@/lib/format";
 import type { Problem } from "@/ui/Field";
 import { at, type Binding, itemsOf, optionalList, patch } from "../binding";
 import { errorIf, warningIf } from "../checks";
-import { type Branch, type Question, type Survey, scaleOf, textOf } from "../payload";
+import { type Branch, originalLanguage, type Question, type Survey, scaleOf, textOf } from "../payload";
 
 export type Condition = "rating" | "choice" | "skipped" | "always";
 
@@ -44,7 +44,9 @@ function describeWhen({ is, min, max, skipped }: Branch, labels: Map<string, str
 }
 
 /** `goes to the end if the rating is 5 or more` */
-export function describeBranch(branch: Branch, question: Question, { questions, lang }: Survey): string {
+export function describeBranch(branch: Branch, question: Question, survey: Survey): string {
+  const { questions } = survey;
+  const lang = originalLanguage(survey);
   const title = questions.find(({ id }) => id === branch.to)?.title;
   const target = branch.to === "end" ? "the end" : `“${textOf(title ?? branch.to, lang)}”`;
   return `goes to ${target} ${describeWhen(branch, choiceLabels(question, lang))}`;

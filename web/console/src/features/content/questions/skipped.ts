@@ -2,14 +2,15 @@
 
 import type { Problem } from "@/ui/Field";
 import { warningIf } from "../checks";
-import { asBuiltIn, type Branch, type Question, textOf } from "../payload";
+import { asBuiltIn, type Branch, originalLanguage, type Question, textOf } from "../payload";
 import { describeBranch } from "./branches";
 
 /** Returns a warning for each such question of the payload at `path`, compared with any of the `earlier` payloads. */
 export function checkSkipped(payload: unknown, earlier: unknown[], path: string): Problem[] {
   const survey = asBuiltIn(payload);
   if (survey?.kind !== "survey") return [];
-  const { questions, lang } = survey;
+  const { questions } = survey;
+  const lang = originalLanguage(survey);
   const versions = earlier.map(asBuiltIn).map((view) => (view?.kind === "survey" ? view.questions : []));
   return questions.flatMap((question, index) => {
     const older = versions.filter((version) => version.every(({ id }) => id !== question.id)).flat();

@@ -3,6 +3,7 @@
 import {
   asBuiltIn,
   CHECKLIST,
+  originalLanguage,
   type Question,
   type Score,
   scaleOf,
@@ -110,7 +111,8 @@ function fromSurvey(question: Question, questions: Question[], text: (texts?: Te
 export function questionsOf(payload: unknown): ResultQuestion[] {
   const view = asBuiltIn(payload);
   if (!view || view.kind === "tour") return [];
-  const text = (texts?: Texts): string => formatValue(textOf(texts ?? "", view.lang));
+  const lang = originalLanguage(view);
+  const text = (texts?: Texts): string => formatValue(textOf(texts ?? "", lang));
   if (view.kind === "survey") return view.questions.map((item) => fromSurvey(item, view.questions, text));
   if (view.kind === CHECKLIST)
     return view.items.map(({ id, text: title }, position) => ({
@@ -144,7 +146,7 @@ export function answersOf(question: ResultQuestion | undefined): [string, string
 
 export function stopTitlesOf(payload: unknown): string[] {
   const view = asBuiltIn(payload);
-  return view?.kind === "tour" ? view.stops.map(({ title }) => textOf(title, view.lang)) : [];
+  return view?.kind === "tour" ? view.stops.map(({ title }) => textOf(title, originalLanguage(view))) : [];
 }
 
 /** Formats any JSON value. The items of a list are joined with commas. */
