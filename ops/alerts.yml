@@ -140,7 +140,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Shard {{ $labels.shard }} had at least {{ $value }} elections in ten minutes"
-          description: "Check for a slow disk (engage_log_sync_seconds), a bad link (engage_link_round_trip_seconds) or high CPU load."
+          description: "Check for a slow disk (engage_log_sync_seconds), a bad link (engage_link_round_trip_seconds) or a stalled machine (engage_lane_lag_seconds)."
 
       # default: cluster.lease is 10s, after which the owner stops serving.
       - alert: EngageOwnerWithoutMajority

@@ -56,7 +56,7 @@
 //!
 //! # Terms
 //!
-//! `docs/reference/glossary.md` defines the product's terms, and `docs/spec/guarantees.md` the guarantees G1 to G16.
+//! `docs/reference/glossary.md` defines the product's terms, and `docs/spec/guarantees.md` the guarantees G1 to G17.
 //!
 //! - A **window** is the period in which an ID is delivered once. The user's **session window** is the default.
 //! - An ack for **step 0** means "shown". It settles the delivery if the engagement has `settle_on: shown`.
