@@ -170,6 +170,8 @@ class Round {
   }
 
   async run(phone, laptop) {
+    phone.mayBeOverruled = () => this.#mayBeOverruled(laptop);
+    laptop.mayBeOverruled = () => this.#mayBeOverruled(phone);
     await openSurvey(phone);
     // A user is more likely to close a survey that asks for the second time.
     await this.#visit(phone, this.seeksLate ? ["complete"] : ["complete", "complete", "complete", "complete", "close", "leave"]);
@@ -264,10 +266,19 @@ class Round {
     if (hasCompleted && isOffline(device) && !(await isSettled(this.user))) this.cases.add(CASES.killed);
   }
 
+  /** G16: a dismissal does not end a survey that the user has continued on the other device. */
+  async #mayBeOverruled(other) {
+    if (!this.#answers.some(({ device }) => device === other)) return false;
+    return other.hasDismissed || (await node.api.delivery(this.user, CAMPAIGN)).state !== "dismissed";
+  }
+
   async #check(devices) {
     for (const device of devices) await device.assertNotAskedAgain();
-    const isFinished = devices.some((device) => device.isFinished);
-    assert.equal(await isSettled(this.user), isFinished, "the delivery settles if and only if the user finished");
+    const hasSettled = await isSettled(this.user);
+    assert.ok(!hasSettled || devices.some((device) => device.isFinished), "the delivery settled, although the user did not finish");
+    for (const device of devices.filter(({ isFinished }) => isFinished && !hasSettled)) {
+      assert.ok(device.hasDismissed && (await device.mayBeOverruled()), `the user finished on the ${device.name}, but the delivery is open`);
+    }
     if (!this.#completions.length) return;
 
     const response = await storedResponse(this.user);

@@ -49,6 +49,10 @@ class Device {
   otherTab;
   /** Whether the user has completed or closed the survey on this device. */
   isFinished = false;
+  /** Whether the user has finished by closing the survey. */
+  hasDismissed = false;
+  /** Returns whether the server may have ignored this device's dismissal (G16). */
+  mayBeOverruled = async () => false;
   #context;
   #nodeProxy;
   #siteProxy;
@@ -202,7 +206,7 @@ class Device {
     await this.assertNotAskedAgain();
     const result = await this.page.evaluate((answers) => probe.answer(answers), answers);
     if (!result?.submitted) return result;
-    await this.#finish();
+    await this.#finish(false);
     await this.waitFor("thanks the user", ({ heading }) => heading === "thanks");
     return result;
   }
@@ -211,12 +215,13 @@ class Device {
   async dismiss() {
     await this.assertNotAskedAgain();
     const wasOpen = await this.page.evaluate(() => probe.dismiss());
-    if (wasOpen) await this.#finish();
+    if (wasOpen) await this.#finish(true);
     return wasOpen;
   }
 
-  async #finish() {
+  async #finish(hasDismissed) {
     this.isFinished = true;
+    this.hasDismissed = hasDismissed;
     await this.otherTab?.evaluate(() => window.probe?.resetOffers());
   }
 
@@ -224,7 +229,9 @@ class Device {
     if (!this.isFinished) return;
     for (const page of this.#tabs()) {
       const { question, offers } = (await page.evaluate(() => window.probe?.status())) ?? {};
-      assert.ok(!question && !offers, `the ${this.name} asked again after the user had finished`);
+      if (!question && !offers) continue;
+      assert.ok(this.hasDismissed && (await this.mayBeOverruled()), `the ${this.name} asked again after the user had finished`);
+      this.isFinished = false;
     }
   }
 
