@@ -80,6 +80,18 @@ describe("tabs", () => {
     return tab;
   }
 
+  /** A leader of 0.8.0 does not report that it is visible, so the current client replaces it after three seconds. */
+  function assertHasNotConnected(follower, leading) {
+    if (leading === CURRENT) assert.deepEqual(follower.sockets, []);
+  }
+
+  function setVisibility(tab, value) {
+    return tab.page.evaluate((value) => {
+      Object.defineProperty(document, "visibilityState", { value, configurable: true });
+      document.dispatchEvent(new Event("visibilitychange"));
+    }, value);
+  }
+
   for (const [leading, following] of PAIRS) {
     test(`a ${following} tab shares the device of a ${leading} leader, and takes over`, async () => {
       const leader = await loadTab(leading);
@@ -92,7 +104,8 @@ describe("tabs", () => {
       await follower.noted("offer", { id: "survey" });
       assert.equal((await follower.act("survey", "step", 1, { score: 9 })).step, 1);
       assert.deepEqual((await node.api.delivery(user, "survey")).data, { score: 9 });
-      assert.deepEqual([leader.offers(), follower.sockets], [[], []]);
+      assert.deepEqual(leader.offers(), []);
+      assertHasNotConnected(follower, leading);
 
       await leader.page.close();
       assert.equal((await follower.act("survey", "complete", { score: 10 })).state, "completed");
@@ -107,7 +120,26 @@ describe("tabs", () => {
       await follower.noted("offer", { id: "exported" });
       assert.equal(await follower.page.evaluate(() => engage.request("help")), "offered");
       await follower.noted("offer", { id: "help" });
-      assert.deepEqual([follower.sockets, follower.faults], [[], []]);
+      assert.deepEqual(follower.faults, []);
+      assertHasNotConnected(follower, leading);
+    });
+  }
+
+  for (const release of SUPPORTED) {
+    test(`the current tab takes over from a hidden ${release} leader, which then follows it`, async () => {
+      const [old, current] = [await loadTab(release), await loadTab(CURRENT)];
+      await setVisibility(old, "hidden");
+      await node.api.publish(user, { id: "survey", payload: {}, steps: 2, settle_on: "completed" });
+      await current.noted("offer", { id: "survey" });
+      await until("the current tab connects", () => current.sockets.length);
+      assert.equal((await current.act("survey", "step", 1, { score: 9 })).step, 1);
+      assert.equal(current.offers().length, 1);
+
+      await setVisibility(current, "hidden");
+      await setVisibility(old, "visible");
+      await old.noted("offer", { id: "survey" });
+      assert.equal((await old.act("survey", "complete", { score: 10 })).state, "completed");
+      assert.deepEqual([old.sockets.length, current.sockets.length, ...old.faults, ...current.faults], [1, 1]);
     });
   }
 });

@@ -27,6 +27,8 @@ class Walk {
   readonly confirmed: { id: string; step: number; isSettled: boolean; device: number; at: number }[] = [];
   /** When each device last heard a welcome. What was confirmed to another one since, it may not know yet. */
   readonly welcomedAt = [0, 0];
+  /** The tab that sent each device's latest hello. */
+  readonly lastGreeter: Tab[] = [];
   count = 0;
   published = 0;
   edits = 0;
@@ -34,7 +36,7 @@ class Walk {
   offers = 0;
   confirms = 0;
   updates = 0;
-  /** A device said hello on a connection while it had another one. */
+  /** A device had two connections, other than during a takeover. */
   isDouble = false;
 
   constructor(
@@ -75,7 +77,11 @@ class Walk {
     });
     engage.on("message", ({ message }) => {
       if (message.type === "welcome") this.welcomedAt[device] = ++this.count;
-      if (message.type === "hello" && tab.isAlive && this.isConnected(message.device)) this.isDouble = true;
+      if (message.type === "bye" && message.code === "replaced" && tab.isAlive) this.isDouble = true;
+      // Only a tab that takes over may replace a connection.
+      if (message.type !== "hello" || !tab.isAlive) return;
+      if (this.lastGreeter[device] === tab && this.isConnected(message.device)) this.isDouble = true;
+      this.lastGreeter[device] = tab;
     });
     if (process.env.SEED) {
       // For whoever looks for the reason of a failure.

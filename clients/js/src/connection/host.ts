@@ -45,6 +45,8 @@ export interface Machine {
   url(): string;
   /** `anew`: everything may have changed while nobody looked, also who is signed in. */
   connect(anew?: boolean): void;
+  /** Connects with a new token in place of another tab, whose last hello a node may still read. */
+  takeOver(): void;
   /** There is a token, but it is not this machine's turn: it may take as long as it takes. */
   hold(): void;
   /** A token, asked for or not. */
@@ -75,6 +77,6 @@ export interface Machine {
   /** Connects anew, at once. */
   restart(): void;
   finish(code: string, reason: string): void;
-  /** A timer ran out. `isLate`: by so much that the machine must have slept. */
+  /** A timer ran out. `isLate`: by so much that the machine has slept, or the browser throttles its timers. */
   fired(name: TimerName, isLate: boolean): void;
 }

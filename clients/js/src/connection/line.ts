@@ -10,7 +10,7 @@ import { openStream } from "./stream.ts";
 import { INVALID_TOKEN, isToken } from "../protocol/token.ts";
 import type { Options, State, TokenReason, Transport } from "../types.ts";
 import { openSocket, type Wire, type WireEvents } from "./websocket.ts";
-import type { ClientMessage, ServerMessage, WelcomeMessage } from "../protocol/wire.ts";
+import type { ClientMessage, NoticeMessage, ServerMessage, WelcomeMessage } from "../protocol/wire.ts";
 
 /** What the line tells its owner, and asks of it. */
 export interface LineEvents {
@@ -20,6 +20,8 @@ export interface LineEvents {
   hello(token: string): ClientMessage;
   welcome(message: WelcomeMessage): void;
   message(message: ServerMessage): void;
+  /** A notice has arrived on a connection that was handed over. The server repeats all other messages. */
+  lateNotice(message: NoticeMessage): void;
   traffic(direction: "in" | "out", message: object): void;
   failed(thrown: unknown): void;
   /** What posts go out under. */
@@ -33,6 +35,11 @@ export interface Line extends Machine {
   count(): number;
   /** Says something on the connection that is open. Over a stream it resolves when that, and all before it, has its answer. */
   send(messages: readonly ClientMessage[]): Promise<void> | void;
+  /**
+   * With `isReplaced`, gives up the open connection without closing it, because another tab is about to replace it. The
+   * device thus stays online, keeps its deliveries and misses no notice. Always closes the one that was given up before.
+   */
+  handOver(isReplaced?: boolean): void;
   /** Connects, after the caller has returned. */
   start(): Promise<void>;
 }
@@ -42,6 +49,8 @@ const REMEMBER_MS = 3_600_000;
 const REMEMBER_KEY = "engage:stream-until";
 /** How long a tab that was frozen has to hear that another one took its place. */
 const THAW_MS = 500;
+/** How long a connection that was handed over waits for its replacement. */
+const HANDOVER_MS = 10_000;
 /** A timer that is this late says that the machine slept. */
 const SLEPT_MS = 2_000;
 
@@ -53,6 +62,8 @@ export function createLine({ transport = "auto", url, token, getToken, fallbackA
   let recalled: Promise<void> | undefined;
   let count = 0;
   let wire: Wire | undefined;
+  let handedOver: Wire | undefined;
+  let handoverTimer: unknown;
   /** What the server said last, if it said why it is going to close. */
   let last: { readonly code: string; readonly reason?: string; readonly message?: string } | undefined;
 
@@ -60,6 +71,16 @@ export function createLine({ transport = "auto", url, token, getToken, fallbackA
     const dropped = wire;
     wire = undefined;
     dropped?.close();
+  };
+
+  const handOver = (isReplaced?: boolean): void => {
+    clearTimeout(handoverTimer as never);
+    handedOver?.close();
+    handedOver = undefined;
+    if (!isReplaced || machine.phase() !== "open") return;
+    handedOver = wire;
+    wire = undefined;
+    handoverTimer = setTimeout(() => handOver(), HANDOVER_MS);
   };
 
   const send = (messages: readonly ClientMessage[]): Promise<void> | void => {
@@ -85,14 +106,19 @@ export function createLine({ transport = "auto", url, token, getToken, fallbackA
   const open = (address: string, kind: Transport): void => {
     const mine = ++count;
     last = undefined;
+    let opened: Wire | undefined;
     const heard: WireEvents = {
       opened: machine.opened,
       heard: machine.heard,
       came(messages) {
         // A message may be the end of the connection, for somebody who listens.
-        for (const message of messages) if (wire && mine === count) receive(message);
+        for (const message of messages) {
+          if (wire && mine === count) receive(message);
+          else if (opened === handedOver && message.type === "notice") events.lateNotice(message);
+        }
       },
       closed(code, reason) {
+        if (opened === handedOver) return handOver();
         drop();
         // What forbids or objects says so by itself; of the others the last message knows more.
         if (last && code !== "bad_message" && code !== "forbidden") code = last.code;
@@ -104,7 +130,7 @@ export function createLine({ transport = "auto", url, token, getToken, fallbackA
       },
     };
     try {
-      wire = kind === "websocket" ? openSocket(environment, address, heard) : openStream(environment, address, heard, events.identity);
+      wire = opened = kind === "websocket" ? openSocket(environment, address, heard) : openStream(environment, address, heard, events.identity);
     } catch (thrown) {
       // An address that is none, or a policy of the page: told like any other failure, later.
       setTimeout(() => mine === count && machine.closed("lost", `${thrown}`), 0);
@@ -113,7 +139,7 @@ export function createLine({ transport = "auto", url, token, getToken, fallbackA
 
   /** Prefers the transport that worked the last time. */
   const recall = async (): Promise<void> => {
-    if (!(transports[1] && Number((await store.read(REMEMBER_KEY))[0]) > now())) return;
+    if (!(transports[1] === "stream" && Number((await store.read(REMEMBER_KEY))[0]) > now())) return;
     transports.reverse();
     if (machine.phase() === "token") events.state({ name: "connecting", url: machine.url(), transport: "stream" });
   };
@@ -129,9 +155,14 @@ export function createLine({ transport = "auto", url, token, getToken, fallbackA
       // An error page, perhaps: the next answer may be a token again.
       if (!token && !isToken(answer)) throw INVALID_TOKEN;
       machine.hold();
-      if (await events.identify(answer)) machine.connect(true);
-      // A closed or paused client must not keep the token, which may be another user's.
-      else if (!/^(closed|paused)/.test(machine.phase())) machine.token(answer);
+      if (await events.identify(answer)) {
+        // The previous leader may have found that WebSockets are blocked.
+        recalled = undefined;
+        machine.takeOver();
+      } else if (!/^(closed|paused)/.test(machine.phase())) {
+        // A closed or paused client must not keep the token, which may be another user's.
+        machine.token(answer);
+      }
     } catch (thrown) {
       events.failed(thrown);
       machine.noToken(`${thrown}`, false);
@@ -168,6 +199,7 @@ export function createLine({ transport = "auto", url, token, getToken, fallbackA
     ...machine,
     renew: () => void (machine.phase() === "token" || ask("expiring")),
     count: () => count,
+    handOver,
     send,
     async start() {
       await 0;

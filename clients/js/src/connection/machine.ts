@@ -61,6 +61,7 @@ export function createMachine(host: Host, { urls, transports, canRenew, fallback
   let doubts = 0;
   let beatMs = 0;
   let retryAt = Infinity;
+  let wasSleep = false;
   let welcomed: State;
   let waitsFor: [code: string, reason: string] = ["lost", ""];
 
@@ -171,11 +172,15 @@ export function createMachine(host: Host, { urls, transports, canRenew, fallback
     probe();
   };
 
+  /** In a throttled tab every timer is late, so two in a row never both count as a sleep. */
+  const countsAsSleep = (isLate: boolean): boolean => (wasSleep = isLate && !wasSleep);
+
   const beat = (isLate: boolean): void => {
     const leftMs = heardAt + beatMs * 2 - now();
     const isAsked = heardAt < probedAt || !!doubtRef;
+    const hasSlept = countsAsSleep(isAsked && isLate);
     probedAt = 0;
-    if (isAsked && !isLate) silence();
+    if (isAsked && !hasSlept) silence();
     else if (isAsked || leftMs <= 0) probe();
     else timer("beat", leftMs);
   };
@@ -186,6 +191,10 @@ export function createMachine(host: Host, { urls, transports, canRenew, fallback
     url,
     connect,
     finish,
+    takeOver() {
+      unreadAt = now();
+      connect(true);
+    },
     hold() {
       if (phase === "token") clear();
     },
@@ -277,7 +286,7 @@ export function createMachine(host: Host, { urls, transports, canRenew, fallback
     },
     fired(name, isLate) {
       // All machines of an office wake up at the same time: they shall not all come at once.
-      if (name === "retry") isLate ? wait(host.random() * SPACING_MS, ...waitsFor) : connect();
+      if (name === "retry") countsAsSleep(isLate) ? wait(host.random() * SPACING_MS, ...waitsFor) : connect();
       else if (name === "beat") beat(isLate);
       // What it was at tells what didn't come: a token, or for `opening` the welcome.
       else if (name === "deadline") fail("timeout", phase);

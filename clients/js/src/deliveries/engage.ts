@@ -151,6 +151,7 @@ export const connect: Connect = (options) => {
     tabs?.flush(); // A hidden page can be frozen or killed without another event.
     removeEnded();
     watchClock();
+    tabs?.updateVisibility();
     tabs?.post({ ...presence(), isUse: hasReturned });
     engage.look();
   };
@@ -159,7 +160,8 @@ export const connect: Connect = (options) => {
     if (isClosed) return undefined;
     if (!tabs) {
       page.start();
-      tabs = createTabs(options, environment, { pageState: page.state, told, presence });
+      const { state: pageState, isPageVisible, isFrozen } = page;
+      tabs = createTabs(options, environment, { pageState, isPageVisible, isFrozen, isClosed: () => engage.state.name === "closed", told, presence });
     } else if (isSeen !== isVisible()) looked(false);
     show();
     return tabs;

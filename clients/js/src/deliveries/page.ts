@@ -27,6 +27,9 @@ export interface Page {
   stop(): void;
   state(): PageState;
   isVisible(): boolean;
+  /** Unlike `isVisible`, this ignores `setVisible`. */
+  isPageVisible(): boolean;
+  isFrozen(): boolean;
   setVisible(visible: boolean | "page"): void;
   /** Checks the clock first. */
   freshness(): Freshness;
@@ -50,7 +53,8 @@ export function createPage(environment: Found, initial: boolean | "page", events
   let isStopped = false;
   let sequenceAtUnload = 0;
 
-  const isVisible = (): boolean => (visible === "page" ? !!lifeCycle?.isVisible() : visible);
+  const isPageVisible = (): boolean => !!lifeCycle?.isVisible();
+  const isVisible = (): boolean => (visible === "page" ? isPageVisible() : visible);
 
   /** `record` returns whether the use must be reported now. */
   const noteUse = (record: () => boolean): void => {
@@ -106,6 +110,8 @@ export function createPage(environment: Found, initial: boolean | "page", events
     },
     state: () => lifeCycle?.pageState() ?? "live",
     isVisible,
+    isPageVisible,
+    isFrozen: () => !!lifeCycle?.isFrozen(),
     setVisible(next) {
       visible = next;
       onVisibility();

@@ -2,6 +2,7 @@
  * The interface between a device and the tab that runs it.
  */
 import type { FromTab, Presence, QueuedEvent, ToTab } from "../protocol/hub.ts";
+import type { NoticeMessage } from "../protocol/wire.ts";
 import type { Line } from "../connection/line.ts";
 
 export interface DeviceEvents {
@@ -15,6 +16,8 @@ export interface DeviceEvents {
   tell(tab: string, message: ToTab): void;
   /** This tab's token is gone, or no good. That says nothing of the others': they go on without it. */
   resign(): void;
+  /** Passes a notice to the tab that has taken the lead. */
+  forward(notice: NoticeMessage): void;
 }
 
 export interface Device {
@@ -29,9 +32,12 @@ export interface Device {
   release(tab: string): void;
   /** Others go on: what is kept is in the storage, what is shown is known to the tabs. */
   forget(): void;
-  /** Disconnects and forgets everything, so that another tab can lead. A cached page also releases the stores. */
-  stepDown(): void;
-  /** Resumes after the back/forward cache. The device rejoins its tabs and reads the store without waiting for a token. */
+  /**
+   * Disconnects and forgets everything, so that another tab can lead. A cached or replaced tab also releases the stores.
+   * A replaced tab leaves its connection open for the new leader to replace.
+   */
+  stepDown(isReplaced?: boolean): void;
+  /** Rejoins the other tabs after the back/forward cache or a takeover, without waiting for a token. */
   wake(): void;
   /** Ends it; resolves when what is kept is kept. */
   close(): Promise<void>;

@@ -80,6 +80,12 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     session.saveOutbox(outbox.words);
   };
 
+  /** A tab that joins may have resumed as the leader, and overwritten the lists before it learned otherwise. */
+  const repairStore = (): void => {
+    if (outbox.size()) session.saveOutbox(outbox.words);
+    if (events.size()) events.save();
+  };
+
   const pumpIn = (ms = RETRY_MS * (1 + random())): void => {
     clearTimeout(pumpTimer as never);
     pumpTimer = setTimeout(() => {
@@ -255,6 +261,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
       [...acks, ...dismissals].forEach((answer, index) => answered(answer, helloRefs[index]));
     },
     message: heard,
+    lateNotice: host.forward,
     traffic: (direction, message) => tell(ALL, { type: "message", event: { direction, at: now(), message: redacted(message) } }),
     failed: (thrown) => failed("no_token", thrown),
     identity,
@@ -272,6 +279,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
         if (message.type === "here") {
           const { visible, usedAt, open, waiting, words, isBeat, isReleased, doubt } = message;
           session.deviceId ||= message.device;
+          if (!screen.tabs.has(from)) repairStore();
           const activeBefore = screen.active();
           const hasNewDoubt = doubt !== undefined && doubt !== screen.tabs.get(from)?.doubt;
           screen.tabs.set(from, { visible, usedAt, isReleased, doubt });
@@ -283,6 +291,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
           for (const [n, word] of words) say(from, n, word);
           events.enqueue(message.events ?? []);
           requests.enqueue(message.requested ?? []);
+          if (message.notice) heard(message.notice);
           // Somebody is there: a good time to see whether the connection is alive.
           if (!isBeat && !(hasNewDoubt && line.phase() === "open")) line.resume();
           // The other tabs must learn that they were not used last.
@@ -309,11 +318,12 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
       if (line.phase() === "open" && !isOtherVisible) void line.send(attention.takeMessages("released"));
     },
     forget,
-    stepDown() {
+    stepDown(isReplaced) {
+      line.handOver(isReplaced);
       line.pause();
       forget();
       session.unload();
-      if (isCached()) store.suspend();
+      if (isReplaced || isCached()) store.suspend();
     },
     wake() {
       const isSignedIn = session.bearer && line.phase() !== "closed";

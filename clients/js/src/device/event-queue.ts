@@ -45,6 +45,7 @@ export interface EventQueue {
   resend(): void;
   /** Applies a response. Returns false if the response is not for a queued event. */
   respond(response: TrackedMessage | ErrorMessage): boolean;
+  save(): void;
   /** Cancels the retry timer. */
   cancel(): void;
 }
@@ -107,6 +108,7 @@ export function createEventQueue(
   return {
     size: () => entries.length,
     enqueue,
+    save,
     restore(keys, stored) {
       storageKeys = keys;
       enqueue([stored as QueuedEvent[], events()].flat());

@@ -11,6 +11,8 @@
  * | `live`     | Any other `pagehide`                 | `unloaded` | `onLeave`      |
  * | Not `live` | `pageshow` from the cache            | `live`     | `onRestore`    |
  *
+ * `freeze` and `resume` also set `isFrozen`, in any state.
+ *
  * All other events are ignored. A page in the back/forward cache runs no code, so it could never release a lock or a
  * transaction. It therefore holds none, and reads the store again when it is restored.
  */
@@ -31,6 +33,7 @@ export interface LifeCycleEvents {
 export interface LifeCycle {
   pageState(): PageState;
   isVisible(): boolean;
+  isFrozen(): boolean;
   stop(): void;
 }
 
@@ -46,6 +49,7 @@ const isPersisted = (event: unknown): boolean | undefined => (event as { readonl
 
 export function watchLifeCycle({ document, window, appState }: Found, events: LifeCycleEvents): LifeCycle {
   let state: PageState = "live";
+  let isFrozen = false;
 
   const whileLive = (listener: (event: unknown) => void) => (event: unknown): void => {
     if (state === "live") listener(event);
@@ -65,6 +69,8 @@ export function watchLifeCycle({ document, window, appState }: Found, events: Li
   const listeners = [
     [document, "visibilitychange", onVisibility],
     [document, "freeze", onVisibility],
+    [document, "freeze", () => (isFrozen = true)],
+    [document, "resume", () => (isFrozen = false)],
     [window, "focus", whileLive(events.onFocus)],
     [window, "online", whileLive(events.onOnline)],
     [window, "pagehide", onPageHide],
@@ -77,6 +83,7 @@ export function watchLifeCycle({ document, window, appState }: Found, events: Li
   return {
     pageState: () => state,
     isVisible: () => (appState ? appState.currentState === "active" : document?.visibilityState !== "hidden"),
+    isFrozen: () => isFrozen,
     stop() {
       for (const [target, name, listener] of listeners) target?.removeEventListener(name, listener);
       for (const name of INPUT_EVENTS) inputSource?.removeEventListener(name, onInput, INPUT_OPTIONS);

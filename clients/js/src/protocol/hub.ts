@@ -79,6 +79,8 @@ export interface Presence {
   readonly events?: readonly QueuedEvent[];
   /** Requests for campaigns to send. */
   readonly requested?: readonly QueuedRequest[];
+  /** A notice that has arrived on the tab's connection after another tab took the lead. */
+  readonly notice?: NoticeMessage;
   /** The device's id, where the tab has heard of it. */
   readonly device: string;
 }
@@ -110,6 +112,8 @@ export type ToTab =
   | { readonly type: "status"; readonly status: Status }
   | { readonly type: "message"; readonly event: Traffic }
   | { readonly type: "error"; readonly code: string; readonly message: string; readonly retry: boolean }
+  /** The leader's page has become visible or hidden. The envelope has the value. */
+  | { readonly type: "visibility" }
   /** A new device asks who is here. */
   | { readonly type: "who" };
 

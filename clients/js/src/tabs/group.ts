@@ -1,9 +1,14 @@
 /**
  * The tabs of one user in one browser, seen from one of them: who leads, who lives, and how they talk. The leader holds a Web Lock; every tab holds one of its own, by
- * which the others notice its end, also that of a crash. Some browsers freeze a tab that holds a lock: then one that can be seen takes the lead from it.
+ * which the others notice its end, also that of a crash.
+ *
+ * A tab in use takes the lead from a hidden tab (`takeover.ts`), and from a visible one that has stopped responding.
+ * A frozen leader learns that its lock is gone only when it resumes. So a new leader's `who` also ends the previous
+ * leader's turn, and the other tabs ignore that leader from then on.
  */
 import type { Found } from "../platform/environment.ts";
 import { ALL, type FromTab, type Presence, type ToTab } from "../protocol/hub.ts";
+import { createTakeoverTimer } from "./takeover.ts";
 import type { Environment, LocksLike } from "../types.ts";
 
 /** How long a new leader waits for the others to say what they show. */
@@ -12,7 +17,16 @@ const GATHER_MS = 150;
 /** How often a tab that can be seen asks whether the leader is there. */
 const BEAT_MS = 5_000;
 
-type Letter = { readonly from: string; readonly message: FromTab } | { readonly to: string; readonly message: ToTab };
+interface LeaderLetter {
+  readonly to: string;
+  readonly message: ToTab;
+  /** The sender's ID. */
+  readonly leader?: string;
+  /** Whether the sender's page is visible. */
+  readonly isVisible?: boolean;
+}
+
+type Letter = { readonly from: string; readonly message: FromTab } | LeaderLetter;
 
 export interface GroupEvents {
   /** To the leader. */
@@ -21,7 +35,12 @@ export interface GroupEvents {
   told(message: ToTab): void;
   /** How this tab is; `whole`: with all that it shows and waits for. */
   presence(whole?: boolean): Presence;
-  /** Another tab has taken the lead from this one. */
+  /** Whether the browser shows the page, whatever the app has set with `setVisible`. */
+  isPageVisible(): boolean;
+  isFrozen(): boolean;
+  /** Whether the device has closed. Only the app may open it again. */
+  isClosed(): boolean;
+  /** Another tab has taken the lead from this one, or is about to. */
   lost(): void;
 }
 
@@ -35,6 +54,8 @@ export interface Group {
   ask(message: FromTab): void;
   /** Says something as the leader. */
   tell(to: string, message: ToTab): void;
+  /** Call this when the page's visibility has changed. */
+  updateVisibility(): void;
   end(): void;
 }
 
@@ -49,8 +70,11 @@ export function createGroup(name: string, me: string, environment: Found, events
   const waiting = new AbortController();
   let isLeader = false;
   let isOver = false;
-  let hasOthers: boolean;
+  let hasOthers = false;
   let isHeard = true;
+  /** The latest `who`. Its sender is the leader. */
+  let announcement: LeaderLetter | undefined;
+  let isLeaderVisible: boolean | undefined;
   let win: () => void;
   const won = new Promise<void>((resolve) => (win = resolve));
 
@@ -58,6 +82,7 @@ export function createGroup(name: string, me: string, environment: Found, events
     if (!isOver) channel.postMessage(letter);
   };
   const ask = (message: FromTab): void => post({ from: me, message });
+  const tell = (to: string, message: ToTab): void => post({ to, message, leader: me, isVisible: events.isPageVisible() });
 
   /** Resolves when the lock is granted, or can't be had now. What fails after that was taken away. */
   const request = (lock: string, how: Parameters<LocksLike["request"]>[1], run: (lock: unknown) => unknown): Promise<void> =>
@@ -78,15 +103,21 @@ export function createGroup(name: string, me: string, environment: Found, events
   const grant = (lock: unknown): unknown => {
     if (!lock || isLeader) return undefined;
     isLeader = true;
+    updateTakeover();
     win();
     return keep();
   };
+
+  const takeOver = (): void => void request(name, { steal: true }, grant);
+  const takeover = createTakeoverTimer(environment, takeOver);
+  const updateTakeover = (): void =>
+    takeover.update(hasOthers && !isOver && !isLeader && !isLeaderVisible && events.isPageVisible() && !events.isClosed());
 
   const beat = (): void => {
     if (isOver || isLeader) return;
     const here = events.presence();
     if (here.visible) {
-      if (!isHeard) void request(name, { steal: true }, grant);
+      if (!isHeard) takeOver();
       ask({ ...here, isBeat: true });
     }
     isHeard = !here.visible;
@@ -102,17 +133,30 @@ export function createGroup(name: string, me: string, environment: Found, events
     });
   };
 
-  channel.onmessage = ({ data }) => {
-    const letter = data as Letter;
-    if ("from" in letter) {
-      if (!isLeader) return;
-      if (!known.has(letter.from)) watch(letter.from);
-      events.asked(letter.from, letter.message);
-    } else if (!isLeader && (letter.to === ALL || letter.to === me)) {
+  const receiveAsLeader = (letter: Letter): void => {
+    // Chromium runs this in a frozen page too. A write from there would block IndexedDB for all tabs.
+    if (events.isFrozen() || letter.message.type === "who") return events.lost();
+    if (!("from" in letter)) return;
+    if (!known.has(letter.from)) watch(letter.from);
+    events.asked(letter.from, letter.message);
+  };
+
+  const receiveAsFollower = (letter: LeaderLetter): void => {
+    if (letter.message.type === "who") announcement = letter;
+    if (announcement && letter.leader !== announcement.leader) return;
+    isLeaderVisible = letter.isVisible;
+    if (letter.to === ALL || letter.to === me) {
       isHeard = true;
       if (letter.message.type === "who") ask(events.presence(true));
       else events.told(letter.message);
     }
+    updateTakeover();
+  };
+
+  channel.onmessage = ({ data }) => {
+    const letter = data as Letter;
+    if (isLeader) receiveAsLeader(letter);
+    else if ("to" in letter) receiveAsFollower(letter);
   };
 
   return {
@@ -123,7 +167,13 @@ export function createGroup(name: string, me: string, environment: Found, events
       late.close();
     },
     isLeader: () => isLeader,
-    tell: (to, message) => post({ to, message }),
+    tell,
+    updateVisibility() {
+      // A visible leader confirms this in its response to the page's presence.
+      isLeaderVisible = false;
+      if (isLeader) tell(ALL, { type: "visibility" });
+      updateTakeover();
+    },
     async lead() {
       await request(name + "\n" + me, {}, keep);
       await request(name, { ifAvailable: true }, grant);
@@ -131,20 +181,25 @@ export function createGroup(name: string, me: string, environment: Found, events
       if (isLeader) return;
       ask(events.presence(true));
       setTimeout(beat, BEAT_MS);
+      updateTakeover();
       void request(name, { signal: waiting.signal }, grant);
       await won;
     },
     async gather() {
+      // A frozen tab may not be waiting for the lock, but must still learn who leads.
+      tell(ALL, { type: "who" });
       if (!hasOthers) return false;
-      post({ to: ALL, message: { type: "who" } });
       await new Promise<void>((resolve) => setTimeout(resolve, GATHER_MS));
       if (isOver) await new Promise(() => {});
       return true;
     },
     end() {
-      if (!isLeader) ask({ type: "gone" });
+      // The lock may pass to a frozen tab, which sends nothing.
+      if (isLeader) post({ to: ALL, message: { type: "visibility" }, leader: me, isVisible: false });
+      else ask({ type: "gone" });
       isOver = true;
       isLeader = false;
+      updateTakeover();
       channel.close();
       waiting.abort();
       for (const free of frees) free();

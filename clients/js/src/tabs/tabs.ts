@@ -5,13 +5,13 @@
  */
 import { createDevice } from "../device/device.ts";
 import type { Found } from "../platform/environment.ts";
-import { createGroup, type Group } from "./group.ts";
+import { createGroup, type Group, type GroupEvents } from "./group.ts";
 import { ALL, type FromTab, type Presence, type QueuedEvent, type ToTab } from "../protocol/hub.ts";
 import type { PageState } from "../platform/life-cycle.ts";
 import { isToken } from "../protocol/token.ts";
 import type { Options } from "../types.ts";
 
-export interface PageEvents {
+export interface PageEvents extends Pick<GroupEvents, "isPageVisible" | "isFrozen" | "isClosed"> {
   pageState(): PageState;
   told(message: ToTab): void;
   presence(whole?: boolean): Presence;
@@ -23,6 +23,8 @@ export interface Tabs {
   submit(event: QueuedEvent): void;
   /** Sends all unconfirmed messages by beacon, because the page might not run again. */
   flush(): void;
+  /** Call this when the page's visibility has changed. */
+  updateVisibility(): void;
   disconnect(): void;
   /** The page goes, perhaps to come back. */
   leave(): void;
@@ -33,7 +35,8 @@ export interface Tabs {
 /** Where a tab that is a device of its own keeps its id for the next page. */
 const TAB = "engage:tab";
 
-export function createTabs(given: Options, environment: Found, { pageState, told, presence }: PageEvents): Tabs {
+export function createTabs(given: Options, environment: Found, page: PageEvents): Tabs {
+  const { pageState, told, presence } = page;
   // The user of an unreadable token is unknown, so the client must not share data with any other client.
   const options: Options = given.token && !isToken(given.token) ? { ...given, storage: "memory", tabs: false } : given;
   const { locks, BroadcastChannel, sessionStorage, random } = environment;
@@ -52,11 +55,11 @@ export function createTabs(given: Options, environment: Found, { pageState, told
   /** A follower sends its own messages, because the leader may be frozen. */
   const flush = (): void => device.flush(isLed() ? presence(true) : undefined);
 
-  const part = (): void => {
+  const part = (isReplaced?: boolean): void => {
     left = isLed() ? group : undefined;
     group?.end();
     group = undefined;
-    device.stepDown();
+    device.stepDown(isReplaced);
   };
 
   const device = createDevice(options, environment, {
@@ -78,12 +81,11 @@ export function createTabs(given: Options, environment: Found, { pageState, told
       if (isShared) {
         try {
           group = createGroup(name, me, environment, {
+            ...page,
             asked: device.receive,
-            told,
-            presence,
             lost() {
-              part();
-              device.line.restart();
+              part(true);
+              device.wake();
             },
           });
           await group.lead();
@@ -109,6 +111,7 @@ export function createTabs(given: Options, environment: Found, { pageState, told
       if (tab !== me && message.type !== "message") group?.tell(tab, message);
     },
     resign: part,
+    forward: (notice) => post({ ...presence(), isBeat: true, notice }),
   });
 
   const keep = (id: string): void => {
@@ -117,18 +120,21 @@ export function createTabs(given: Options, environment: Found, { pageState, told
     } catch {}
   };
 
+  const post = (message: FromTab): void => {
+    (isLed() ? group : left)?.ask(message);
+    // A leader that is frozen never hears the last word of a page: that goes out by itself, too.
+    if (!isLed()) device.receive(me, message);
+  };
+
   void device.line.start();
   return {
-    post(message) {
-      (isLed() ? group : left)?.ask(message);
-      // A leader that is frozen never hears the last word of a page: that goes out by itself, too.
-      if (!isLed()) device.receive(me, message);
-    },
+    post,
     submit(event) {
       (isLed() ? group : left)?.ask({ ...presence(), isBeat: true, events: [event] });
       if (!isLed()) device.submit(event);
     },
     flush,
+    updateVisibility: () => group?.updateVisibility(),
     disconnect() {
       if (isShared) return;
       flush();

@@ -4,6 +4,8 @@
 import type { ChannelLike, Environment, LocksLike, Store } from "../../src/types.ts";
 import type { Clock } from "./clock.ts";
 
+const MINUTE_MS = 60_000;
+
 /** Who has a lock, and what tells that it was taken away. */
 interface Held {
   readonly tab: Tab;
@@ -113,7 +115,7 @@ class Channel implements ChannelLike {
     if (!this.all.has(this)) throw new Error("the channel is closed");
     const copy = structuredClone(message);
     for (const other of this.all) {
-      if (other !== this && other.name === this.name) setImmediate(() => other.tab.later(() => this.all.has(other) && other.tab.isAlive && other.onmessage?.({ data: copy })));
+      if (other !== this && other.name === this.name) setImmediate(() => other.tab.dispatch(() => this.all.has(other) && other.tab.isAlive && other.onmessage?.({ data: copy })));
     }
   }
 
@@ -126,6 +128,8 @@ export class Tab {
   isAlive = true;
   /** What happens to a frozen tab, happens when it thaws. */
   private late: (() => unknown)[] | undefined;
+  private getsMessagesWhileFrozen = false;
+  private isThrottled = false;
   readonly window = new EventTarget();
   readonly document = Object.assign(new EventTarget(), { visibilityState: "visible" });
   readonly session = store();
@@ -141,7 +145,7 @@ export class Tab {
     return {
       ...this.browser.rest,
       ...clock.environment,
-      setTimeout: (run, ms) => clock.environment.setTimeout(alive(run), ms),
+      setTimeout: (run, ms) => clock.environment.setTimeout(alive(run), this.isThrottled ? ms + MINUTE_MS - ((clock.now + ms) % MINUTE_MS) : ms),
       localStorage: local,
       sessionStorage: this.session,
       indexedDB: undefined,
@@ -171,13 +175,34 @@ export class Tab {
     else run();
   }
 
+  /** Delivers a message from another tab. */
+  dispatch(run: () => unknown): void {
+    if (this.getsMessagesWhileFrozen) run();
+    else this.later(run);
+  }
+
+  /** From now on, new timers fire only at a full minute, as in a tab that Chrome has hidden for long. */
+  throttle(): void {
+    this.isThrottled = true;
+  }
+
+  /** Stops everything without an event, as Safari does. */
   freeze(): void {
     this.late = [];
+  }
+
+  /** Chromium announces the freeze, and still delivers the messages of other tabs. */
+  freezeLikeChromium(): void {
+    this.document.dispatchEvent(new Event("freeze"));
+    this.freeze();
+    this.getsMessagesWhileFrozen = true;
   }
 
   thaw(): void {
     const late = this.late ?? [];
     this.late = undefined;
+    if (this.getsMessagesWhileFrozen) this.document.dispatchEvent(new Event("resume"));
+    this.getsMessagesWhileFrozen = false;
     for (const run of late) run();
   }
 
@@ -226,6 +251,20 @@ export function mortal(WebSocket: Environment["WebSocket"]): { WebSocket: Enviro
     }
   }
   return { WebSocket: Mortal, die: () => alive.clear() };
+}
+
+/** A WebSocket whose events wait while `tab` is frozen. */
+export function freezable(WebSocket: Environment["WebSocket"], tab: Tab): Environment["WebSocket"] {
+  return class extends WebSocket {
+    constructor(url: string, protocols: string[]) {
+      super(url, protocols);
+      for (const name of ["onopen", "onmessage", "onclose"]) {
+        let handler: ((event: unknown) => void) | undefined;
+        const get = () => (event: unknown) => tab.later(() => handler?.(event));
+        Object.defineProperty(this, name, { get, set: (next) => (handler = next) });
+      }
+    }
+  };
 }
 
 /** As localStorage. */
