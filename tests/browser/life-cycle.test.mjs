@@ -69,6 +69,33 @@ test("a survey that was finished in a second tab leaves the restored page", asyn
   if (!isRestored) t.skip(NOT_RESTORED);
 });
 
+test("a restored page shows nothing of a user whom a later page has seen signed out", async (t) => {
+  await openSurvey(`(${installSession})();`);
+  await answerRest(["rating"]);
+  await device.reconnect();
+  await signOut();
+  await device.load();
+  await device.waitFor("has noticed the sign-out", ({ code }) => code === "unauthorized");
+  let status;
+  const isRestored = await goBack(async () => {
+    status = await device.status();
+  });
+  if (!isRestored) return t.skip(NOT_RESTORED);
+  assert.equal(status.heading, undefined);
+  await assertNothingIsSent();
+});
+
+test("a restored page sends nothing for a user who signed out on a page without the client", async (t) => {
+  await openSurvey(`(${installSession})();`);
+  await answerRest(["rating"]);
+  await device.reconnect();
+  await device.leave();
+  await signOut();
+  const isRestored = await goBack(() => device.page.evaluate(() => probe.dismiss()));
+  if (!isRestored) return t.skip(NOT_RESTORED);
+  await assertNothingIsSent();
+});
+
 test("a second tab takes over the survey and the connection, although a cached page was waiting for it", async () => {
   await openSurvey();
   await answerRest(["rating"]);
@@ -136,10 +163,43 @@ async function openSurvey(script) {
 }
 
 /** Presses Back. Returns whether the page was restored, which only Firefox may decline. */
-async function goBack() {
-  const isRestored = await device.goBack();
+async function goBack(beforeToken) {
+  const isRestored = await device.goBack(beforeToken);
   assert.ok(isRestored || ENGINE === "firefox", "the page came from the back/forward cache");
   return isRestored;
+}
+
+/** Runs in the page. After `signOut`, the token route returns 401. `sent` lists all requests to the node since a restore. */
+function installSession() {
+  const { fetch, WebSocket } = window;
+  window.sent = [];
+  window.fetch = async (url, options) => {
+    if (String(url).includes("/v1/")) sent.push(options.body);
+    const response = await fetch(url, options);
+    return String(url).includes("engage-token") && localStorage.isSignedOut ? new Response("", { status: 401 }) : response;
+  };
+  window.WebSocket = class extends WebSocket {
+    send(text) {
+      sent.push(text);
+      super.send(text);
+    }
+  };
+  addEventListener("pagehide", () => sent.splice(0));
+  // Apps count a restored page as a page view.
+  addEventListener("pageshow", ({ persisted }) => persisted && probe.track("viewed").catch(() => {}));
+}
+
+function signOut() {
+  return device.page.evaluate(() => localStorage.setItem("isSignedOut", "yes"));
+}
+
+async function assertNothingIsSent() {
+  await device.waitFor("has noticed the sign-out", ({ code, heading }) => code === "unauthorized" && !heading);
+  // A request waits for a check of the user, and thus for all that the page has held back.
+  await device.page.evaluate(() => probe.request("help").catch(() => {}));
+  assert.deepEqual(await device.page.evaluate(() => sent), []);
+  const stored = await device.page.evaluate(() => Object.entries(localStorage).filter(([key]) => /outbox|events/.test(key)));
+  assert.deepEqual(stored.filter(([, list]) => list !== "[]"), []);
 }
 
 /** Clicks until `hasEffect` is true in the page, because a view ignores clicks just after it has changed. */

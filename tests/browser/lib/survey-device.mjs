@@ -102,12 +102,13 @@ class Device {
     return this.#navigate(() => this.page.goto(this.#otherUrl));
   }
 
-  /** Presses Back. Returns whether the page came from the back/forward cache. */
-  async goBack() {
+  /** Presses Back. Returns whether the page came from the back/forward cache. `beforeToken` runs before it gets one. */
+  async goBack(beforeToken) {
     await this.#navigate(async () => {
       await this.page.goBack({ waitUntil: "commit" });
       await until(`the ${this.name} is back`, () => this.page.evaluate(() => window.probe?.isLoaded()));
     });
+    await beforeToken?.();
     await this.page.evaluate(() => probe.resumeTokens());
     return (await this.status()).isRestored;
   }

@@ -26,6 +26,7 @@ export function installProbe() {
     isLoaded: () => !!client,
     renewToken: () => client.reconnect(),
     track: (event) => client.track(event),
+    request: (id) => client.request(id),
     resumeTokens() {},
     resetOffers() {
       offers = 0;

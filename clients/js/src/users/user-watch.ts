@@ -2,10 +2,15 @@
  * Notices a sign-in or sign-out without a page load, for `start` and `<Engage>`. It checks the token after
  * navigation, when the tab becomes visible, on the event `engage-user-change`, and before a request. An app may give
  * none of these signs, so it also checks on input while a view is open, and before an answer is sent.
+ *
+ * A page from the back/forward cache still has its previous user's views. If a later page of the tab has seen another
+ * user or none, the client is replaced before the page is painted. Otherwise nothing is sent before a check.
  */
 import type { AnswerGate, OwnerOptions, ViewDelivery } from "../deliveries/for-views.ts";
+import { findEnvironment } from "../platform/environment.ts";
 import { failure, quiet } from "../platform/error.ts";
 import { INPUT_EVENTS, isFromUser } from "../platform/life-cycle.ts";
+import { readFromTab, writeToTab } from "../platform/tab-storage.ts";
 import { claimsOf, INVALID_TOKEN, isToken } from "../protocol/token.ts";
 import type { Engage, Options } from "../types.ts";
 import { complain } from "../platform/complain.ts";
@@ -24,6 +29,8 @@ const TIMEOUT_MS = 10_000;
 /** The most events that wait for a check. */
 const HELD_MAX = 256;
 const USER_CHANGE = "engage-user-change";
+/** The user of the tab's latest token. */
+const TAB_USER_KEY = "engage:user";
 
 export type GetToken = NonNullable<Options["getToken"]>;
 
@@ -61,6 +68,14 @@ function copyOf(properties: object | undefined): object | undefined {
 
 const userOf = (token: string | null | undefined): string | undefined => (token ? claimsOf(token).sub : "");
 
+const readTabUser = (): unknown => readFromTab(findEnvironment(), TAB_USER_KEY) ?? "";
+
+function recordTabUser(token: string | null | undefined): void {
+  const user = userOf(token);
+  // A tab that has never had a user stores nothing. A text that is no token says nothing about the user.
+  if (user !== undefined && user !== readTabUser()) writeToTab(findEnvironment(), TAB_USER_KEY, user);
+}
+
 /** A navigation to the same URL changes only the history's length or state. */
 const historyEntry = (): unknown[] => [location.href, history.length, history.state];
 
@@ -92,6 +107,9 @@ export function watchUser(getToken: GetToken, client: () => Engage, replaceClien
   const heldAnswers = createHeldAnswers();
   /** A hidden or unloading page may not run again, so it must not keep events or answers in memory. */
   let isLeaving = false;
+  let tabUserAtUnload: unknown;
+  /** The value of `changes` after the page last came from the back/forward cache. */
+  let restoredAt = 0;
   const listening = new AbortController();
   const { signal } = listening;
 
@@ -128,13 +146,16 @@ export function watchUser(getToken: GetToken, client: () => Engage, replaceClien
     checkStartedAt = performance.now();
     try {
       const token = await callGetToken(getToken);
+      recordTabUser(token);
+      const wasRestored = restoredAt > checkedChanges;
       checkedChanges = startedAt;
       failures = 0;
       // A client that was created meanwhile gets a newer token. This token may predate a sign-out.
       if (isActive() && client() === checked && needsNewClient(token, wasStale)) {
         firstToken = token;
         // An app may sign its user out right after an answer, and a visitor may sign in. Those answers are kept.
-        if (token && users.get(checked)) heldAnswers.discard(replaceClient);
+        // On a restored page, the sign-out came first.
+        if ((token || wasRestored) && users.get(checked)) heldAnswers.discard(replaceClient);
         else replaceClient();
       }
     } catch (error) {
@@ -180,6 +201,13 @@ export function watchUser(getToken: GetToken, client: () => Engage, replaceClien
   for (const type of ["visibilitychange", "pagehide", "pageshow"]) {
     addEventListener(type, onPageEvent, { capture: true, signal });
   }
+  const onPageShow = ({ persisted }: PageTransitionEvent): void => {
+    if (!persisted) return;
+    restoredAt = ++changes;
+    if (isActive() && users.get(client()) && readTabUser() !== tabUserAtUnload) replaceClient();
+  };
+  addEventListener("pagehide", () => (tabUserAtUnload = readTabUser()), { capture: true, signal });
+  addEventListener("pageshow", onPageShow, { capture: true, signal });
   addEventListener(USER_CHANGE, () => changes++, { capture: true, signal });
 
   /** Waits until the user is known. If the check fails, as it does offline, the last known user gets the event. */
@@ -204,7 +232,7 @@ export function watchUser(getToken: GetToken, client: () => Engage, replaceClien
     pass({ data }, isFinal, send) {
       // Without input since a finished check, the user is the same. Offline, nobody can have signed in.
       const isInDoubt = (hasNewInput || !!inFlight || isStale()) && navigator.onLine;
-      const needsCheck = data !== undefined && isInDoubt && !isLeaving && isActive();
+      const needsCheck = (data !== undefined || restoredAt > checkedChanges) && isInDoubt && !isLeaving && isActive();
       // A message without data also waits behind a held answer, to keep their order.
       if (!needsCheck && !heldAnswers.list().length) return send();
       heldAnswers.add(send);
@@ -212,7 +240,11 @@ export function watchUser(getToken: GetToken, client: () => Engage, replaceClien
       if (isFinal) void check();
       else checkIfDue();
     },
-    flush: () => heldAnswers.release(),
+    flush() {
+      heldAnswers.release();
+      // An app closes the client to sign out, and may leave the page before the next token arrives.
+      recordTabUser(null);
+    },
   };
 
   const getClientToken: GetToken = async (why) => {
@@ -220,6 +252,7 @@ export function watchUser(getToken: GetToken, client: () => Engage, replaceClien
     const known = firstToken;
     firstToken = undefined;
     const token = known ?? (await getToken(why));
+    recordTabUser(token);
     users.set(asking, users.get(asking) ?? userOf(token));
     return token;
   };
