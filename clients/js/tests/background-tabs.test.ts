@@ -48,7 +48,10 @@ const takenOverBy = (page: Page): Promise<void> => world.until(() => page.hellos
 function slowToken(): { getToken(): Promise<string>; hold(): () => void } {
   let gate: Promise<void> | undefined;
   return {
-    getToken: async () => (await gate, world.server.token("ann")),
+    async getToken() {
+      await gate;
+      return world.server.token("ann");
+    },
     hold() {
       let release = (): void => {};
       gate = new Promise((resolve) => (release = resolve));
@@ -188,7 +191,11 @@ describe("a throttled leader", () => {
 describe("a takeover", () => {
   test("costs one connection and two tokens, and the open view notices nothing", async () => {
     let tokens = 0;
-    const [hidden, used] = await openBehind({ getToken: () => (tokens++, world.server.token("ann")) });
+    const getToken = (): string => {
+      tokens++;
+      return world.server.token("ann");
+    };
+    const [hidden, used] = await openBehind({ getToken });
     world.server.publish("ann", survey);
     const delivery = await used.offered("nps");
     await delivery.draft({ text: "It is" });
