@@ -255,6 +255,9 @@ describe("S4", () => {
     await beginSurvey();
     setKeyboard("view");
     await app.publish("pay", message(kind, "Pay"), URGENT);
+    await received("pay");
+    // A toast waits for a pause in the typing.
+    if (kind === "toast") pass(2000);
     const prompt = await seen("Pay");
     expect(await prompt.getByRole("alertdialog").count()).toBe(kind === "modal" ? 1 : 0);
     pass(1000);
