@@ -10,6 +10,7 @@ import { useClient } from "../../js/src/bindings/use-client.ts";
 import { reportConnectionErrors } from "./connection-errors.ts";
 import { type Drafts, useDrafts } from "./drafts.ts";
 import { followLifecycle } from "./lifecycle.ts";
+import { recordOffer } from "./offer-order.ts";
 import { belongsOn, showOnlyFor } from "./screens.ts";
 import { adaptStore, type MmkvStore } from "./storage.ts";
 
@@ -51,7 +52,10 @@ export function EngageProvider(props: EngageProviderProps): ReactNode {
     // React Native's fetch cannot stream.
     transport: "websocket",
     environment: { appState: AppState as Environment["appState"] },
-    when: (delivery) => belongsOn(delivery, screen) && (when?.(delivery) ?? true),
+    when(delivery) {
+      if (delivery.window) recordOffer(engage, delivery);
+      return belongsOn(delivery, screen) && (when?.(delivery) ?? true);
+    },
   };
   const engage = useClient(clientOptions);
 

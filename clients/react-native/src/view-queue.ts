@@ -20,6 +20,7 @@ import { isRequestNotice, requestNotice, type RequestOutcome } from "../../js/sr
 import { createRunner, type Setbacks } from "../../js/src/ui/queue/runner.ts";
 import { type Draft, isRenderable, type ViewEvent } from "../../js/src/webview/bridge.ts";
 import type { Drafts } from "./drafts.ts";
+import { inOfferOrder } from "./offer-order.ts";
 import { belongsOn, keptByViews } from "./screens.ts";
 
 export interface OpenView {
@@ -110,7 +111,7 @@ export function createViewQueue(
   const updateEntries = (): void => {
     // The app draws its own payloads.
     for (const { id, payload } of engage.deliveries) if (!canDraw(payload)) attempts.appeared(id);
-    entries = [...engage.deliveries, ...notices].filter(({ payload }) => isRenderable(payload)).map(entryOf);
+    entries = [...inOfferOrder(engage), ...notices].filter(({ payload }) => isRenderable(payload)).map(entryOf);
     if (!current) return;
     const { entry } = current;
     if (entry.isFinished && engage.state.name !== "closed") entries = [...new Set([...entries, entry])];

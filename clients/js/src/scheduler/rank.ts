@@ -3,7 +3,7 @@
  * views never displace each other in a circle (S7).
  *
  * Urgent and requested views share the highest tier, in which the latest *turn* is first. A requested view takes a turn
- * with each request. An urgent view takes one when it arrives, and again when it appears. Until it appears, it is above
+ * with each request. An urgent view takes one when it is ready, and again when it appears. Until it appears, it is above
  * every turn if it is *eligible*, and otherwise it is queued.
  *
  * For example, the prompt A is on screen, and the prompt B is queued behind it. The user requests a survey, which
@@ -35,20 +35,22 @@ const isRequestedDelivery = (view: ViewFacts): boolean => isRequested(view) && v
 
 const turnOf = (view: ViewMemory | undefined): number => view?.turn?.number ?? 0;
 
-function causeOfTurn(view: ViewFacts): Turn["cause"] | undefined {
+function causeOfTurn(view: ViewFacts, facts: Facts): Turn["cause"] | undefined {
   if (isRequestedDelivery(view)) return `request ${view.repeatedRequests}`;
   if (view.source === "request_result") return "result";
-  if (view.isUrgent) return view.wasSeen ? "appearance" : "arrival";
-  return undefined;
+  if (!view.isUrgent) return undefined;
+  if (view.wasSeen) return "appearance";
+  return isReady(view, facts) ? "arrival" : undefined;
 }
 
 /** Gives the next turns to the views that have a new cause for one. */
-export function takeTurns(views: readonly ViewFacts[], memory: Map<ViewId, ViewMemory>): void {
+export function takeTurns(facts: Facts, memory: Map<ViewId, ViewMemory>): void {
+  const { views } = facts;
   const latestAmong = (some: readonly ViewFacts[]): number => Math.max(0, ...some.map(({ id }) => turnOf(memory.get(id))));
   const requestsLast = [...views].sort((one, other) => (one.requestOrder ?? -1) - (other.requestOrder ?? -1));
   for (const view of requestsLast) {
     const before = memory.get(view.id);
-    const cause = causeOfTurn(view);
+    const cause = causeOfTurn(view, facts);
     if (cause === before?.turn?.cause) continue;
     // The toast about a failed request follows the requested views, but must not hide a prompt that came after them.
     const number = cause === "result" ? latestAmong(views.filter(isRequestedDelivery)) + 0.5 : latestAmong(views) + 1;

@@ -234,7 +234,7 @@ function withRanks(pass: Pass, views: readonly View[]): Pass<RankedView> {
 /** Returns what to do with the screen. `before` is the memory of the previous plan. */
 export function schedule(facts: Facts, before: Memory): Plan {
   const memory = new Map(facts.views.map((view) => [view.id, observe(view, before.get(view.id) ?? {}, facts)]));
-  takeTurns(facts.views, memory);
+  takeTurns(facts, memory);
   const views = facts.views.map((view) => ({ ...view, ...memory.get(view.id) }));
   const pass: Pass = {
     facts,
