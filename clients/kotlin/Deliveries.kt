@@ -91,7 +91,8 @@ internal class Deliveries(
         val ack = outbox.ackOf(offer.key)
         if (ack != null) offer.advance(ack.step, ack.data)
         val delivery = held.getOrPut(offer.key) { Delivery(offer, sentAt) }
-        if (offer.optBoolean("requested")) delivery.markRequested()
+        // After a reconnect, the offer merely repeats an earlier request.
+        if (offer.optBoolean("requested") && !delivery.isRequested) delivery.markRequested()
         if (delivery.offer !== offer) {
             delivery.isWithdrawn = false
             deferrals.resend(offer.key)
@@ -121,8 +122,11 @@ internal class Deliveries(
     }
 
     fun markRequested(id: String) { // C49
-        for (delivery in held.values) if (delivery.offer["id"] == id) delivery.markRequested()
+        withId(id).filterNot(Delivery::isRequested).forEach(Delivery::markRequested)
     }
+
+    /** Makes a delivery that the user requests again the latest request. */
+    fun repeatRequest(id: String): Unit = withId(id).filter(Delivery::isRequested).forEach(Delivery::markRequested)
 
     fun withdraw(message: JSONObject) { // C15, C45
         val started = held[message.key]?.takeIf { it.isStarted && listener.profile.finishesStartedViews }
@@ -175,6 +179,8 @@ internal class Deliveries(
         if (finished.isWithdrawn) remove(copy.key) else held[copy.key] = copy
         return copy
     }
+
+    private fun withId(id: String): List<Delivery> = held.values.filter { it.offer["id"] == id }
 
     private fun progressOf(offer: JSONObject): JSONObject =
         JSONObject(offer.toString()).put("type", "progress").put("step", offer.step - 1)

@@ -115,6 +115,7 @@ internal class Session(
 
     fun request(campaign: String, onResult: (RequestResult) -> Unit) {
         if (!isInBackground) usage.markUsed()
+        deliveries.repeatRequest(campaign)
         requests.add(campaign, onResult)
     }
 

@@ -8,7 +8,7 @@ import org.junit.runner.RunWith
 import org.junit.runners.Parameterized
 import java.io.File
 
-/** Runs the scenarios that the JavaScript scheduler must pass too. */
+/** Runs the scenarios that the JavaScript scheduler must pass too, and the random stories that it has played. */
 @RunWith(Parameterized::class)
 class ScreenScenariosTest(@Suppress("unused") private val name: String, private val steps: String) {
     @Test
@@ -17,8 +17,11 @@ class ScreenScenariosTest(@Suppress("unused") private val name: String, private 
     companion object {
         @JvmStatic
         @Parameterized.Parameters(name = "{0}")
-        fun scenarios(): List<Array<String>> =
-            JSONArray(File("../../tests/conformance/screen-scenarios.json").readText()).itemsOf<JSONObject>()
+        fun scenarios(): List<Array<String>> {
+            val stories = System.getenv("SCREEN_STORIES") ?: error("SCREEN_STORIES is not set; hint: run ./check")
+            return listOf("../../tests/conformance/screen-scenarios.json", stories)
+                .flatMap { JSONArray(File(it).readText()).itemsOf<JSONObject>() }
                 .map { arrayOf(it.getString("name"), it["steps"].toString()) }
+        }
     }
 }

@@ -18,8 +18,8 @@ internal class ScriptedRenderer : Display {
         private set
     var isLocked = false
         private set
-    var hasInput = false
-        private set
+    private var text = ""
+    val hasInput: Boolean get() = text.isNotEmpty()
 
     private val kind: String get() = checkNotNull(offer) {
         "no view is open"
@@ -32,7 +32,7 @@ internal class ScriptedRenderer : Display {
         progress = null
         isFinished = false
         isLocked = false
-        hasInput = false
+        text = ""
         next?.receive(jsonOf("type" to "ready"))
     }
 
@@ -42,6 +42,7 @@ internal class ScriptedRenderer : Display {
         when (parsed["type"]) {
             "offer" -> draw(parsed)
             "progress" -> progress = parsed
+            "lock" -> isLocked = true
             "unlock" -> isLocked = false
         }
     }
@@ -51,11 +52,15 @@ internal class ScriptedRenderer : Display {
             if (isLocked) post("input", "kind" to action)
             return
         }
+        if (action == "text") {
+            if (offer?.optBoolean("urgent") == true) post("input", "kind" to "key", "text" to true)
+            return
+        }
         check(!isLocked) { "the view is locked" }
         when (action) {
             "type" -> {
-                hasInput = true
-                post("draft", "draft" to jsonOf("input" to jsonOf("reason" to TYPED_TEXT)))
+                text += TYPED_TEXT
+                post("draft", "draft" to jsonOf("input" to jsonOf("reason" to text)))
             }
             "answer" -> {
                 isFinished = true
@@ -74,7 +79,7 @@ internal class ScriptedRenderer : Display {
         offer = next
         isLocked = next.optBoolean("locked")
         val draft = next.optJSONObject("draft")
-        hasInput = draft?.getJSONObject("input")?.opt("reason") == TYPED_TEXT
+        text = draft?.getJSONObject("input")?.optString("reason").orEmpty()
         post("size", "slot" to SLOTS.getValue(kind))
         post("shown", "step" to 0)
         if (draft != null) post("draft", "draft" to draft)

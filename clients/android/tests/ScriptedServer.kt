@@ -16,7 +16,7 @@ import org.json.JSONArray
 import org.json.JSONObject
 import java.io.IOException
 
-/** Replaces the network. It answers hellos, acks and probes, and sends everything else only when a test asks. */
+/** Replaces the network. It answers hellos, acks, requests and probes, and sends everything else only when a test asks. */
 class ScriptedServer(private val thread: VirtualThread) : OkHttpClient() {
     private val offline = Builder().addInterceptor { throw IOException("the test has no network") }.build()
     private val offers = HashMap<String, JSONObject>()
@@ -68,12 +68,14 @@ class ScriptedServer(private val thread: VirtualThread) : OkHttpClient() {
         when (message["type"]) {
             "hello" -> welcome(message)
             "ack", "dismiss" -> if (!holdsConfirms) send(confirm(message))
+            "request" -> send(message.pick("id", "ref").put("type", "requested").put("result", "offered"))
             "ping" -> if (!message.has("ref")) pong(null)
         }
     }
 
     private fun welcome(hello: JSONObject) {
         val welcome = jsonOf("type" to "welcome", "heartbeat_ms" to 25_000, "server_time" to thread.trueTimeMs)
+        welcome.put("features", JSONArray(listOf("request")))
         for ((field, type) in mapOf("acks" to "ack", "dismissals" to "dismiss")) {
             val entries = hello.optJSONArray(field).itemsOf<JSONObject>().map { it.put("type", type) }
             received.addAll(entries)

@@ -66,6 +66,8 @@ internal class VirtualPhone : Store {
                 look(scene)
             }
             "user" -> renderer.act(step.getString(name))
+            "request" -> views.request(step.getString(name)) {}
+            "button" -> renderer.post("request", "campaign" to step[name])
             "expect" -> expect(step.getJSONObject(name))
             else -> error("unknown step")
         }

@@ -1,16 +1,21 @@
 // The shared screen scenarios, run against the built SDK and its scheduler in virtual time. The server and the renderer
-// are scripted. tests/conformance/README.md describes the steps.
+// are scripted. tests/conformance/README.md describes the steps. If SCREEN_STORIES names a file, random
+// stories are recorded there for the Android library.
 
+import { writeFileSync } from "node:fs";
 import { AppState, DeviceEventEmitter, TextInput } from "react-native";
 import { act, create } from "react-test-renderer";
 import scenarios from "../../../tests/conformance/screen-scenarios.json";
 import { EngageProvider, EngageViews, useEngage } from "../dist/index.js";
+import { randomStory, TICK_MS } from "./screen-stories.js";
 
 jest.mock("@react-native-community/netinfo", () => ({ addEventListener: () => () => {} }));
 jest.mock("react-native-safe-area-context", () => ({ SafeAreaInsetsContext: require("react").createContext(null) }));
 jest.mock("react-native-webview", () => ({ WebView: mockRenderer() }));
 
 const TOKEN = `e30.${Buffer.from('{"sub":"ann"}').toString("base64url")}.test`;
+const STORY_COUNT = Number(process.env.SCREEN_STORY_COUNT ?? 300);
+const SLOTS = { banner: "top", toast: "bottom", modal: "center", survey: "corner" };
 const QUESTIONS = ["one", "two"].map((id) => ({ id, type: "text", title: id }));
 
 /** The renderer's side of the bridge. `current` is the mounted one. */
@@ -37,7 +42,7 @@ function mockRenderer() {
       if (message.type !== "offer") return;
       Object.assign(this, { offer: message, isLocked: !!message.locked, text: message.draft?.input.one ?? "" });
       Promise.resolve().then(() => {
-        this.post({ type: "size", slot: "center", height: 100, closable: true });
+        this.post({ type: "size", slot: SLOTS[message.payload.kind], height: 100, closable: true });
         this.post({ type: "shown", title: message.id });
         if (message.draft) this.post({ type: "draft", draft: message.draft });
       });
@@ -123,8 +128,10 @@ class Server {
       const acks = message.acks.map((ack) => this.confirm({ ...ack, type: "ack" }));
       const dismissals = (message.dismissals ?? []).map((dismissal) => this.confirm({ ...dismissal, type: "dismiss" }));
       const window = { id: "w", opened_at: 0, closes_at: 0 };
-      this.send({ type: "welcome", user: "ann", window, server_time: this.now, heartbeat_ms: 3_600_000, acks, dismissals, features: ["dismissals"] }, { type: "caught_up" });
+      this.send({ type: "welcome", user: "ann", window, server_time: this.now, heartbeat_ms: 3_600_000, acks, dismissals, features: ["dismissals", "request"] }, { type: "caught_up" });
     } else if (message.type === "ack" || message.type === "dismiss") this.send(this.confirm(message));
+    else if (message.type === "request") this.send({ type: "requested", id: message.id, ref: message.ref, result: "offered" });
+    else if (message.type === "ping" && !message.ref) this.send({ type: "pong", server_time: this.now });
     else if (message.type === "ping") this.pings.push(message.ref);
     else this.noteShown(message);
   }
@@ -147,7 +154,8 @@ function Probe() {
   return null;
 }
 
-async function play(steps) {
+/** Plays the steps that `story` returns, and returns them. React renders every `tickMs`. */
+async function play(story, tickMs = 100) {
   const server = new Server();
   const appStateListeners = new Set();
   AppState.currentState = "active";
@@ -155,8 +163,10 @@ async function play(steps) {
     appStateListeners.add(listener);
     return { remove: () => appStateListeners.delete(listener) };
   });
-  TextInput.State = { currentlyFocusedInput: () => null };
-  const setKeyboard = (isOpen) => DeviceEventEmitter.emit(isOpen ? "keyboardDidShow" : "keyboardDidHide", { endCoordinates: {} });
+  const setKeyboard = (isOpen) => {
+    TextInput.State = { currentlyFocusedInput: () => (isOpen ? {} : null), blurTextInput() {} };
+    DeviceEventEmitter.emit(isOpen ? "keyboardDidShow" : "keyboardDidHide", { endCoordinates: {} });
+  };
   setKeyboard(false);
 
   const stored = new Map();
@@ -171,7 +181,7 @@ async function play(steps) {
   );
   /** Lets React render between the timers. */
   const wait = async (ms) => {
-    for (let leftMs = ms; leftMs > 0; leftMs -= 100) await act(() => jest.advanceTimersByTimeAsync(Math.min(leftMs, 100)));
+    for (let leftMs = ms; leftMs > 0; leftMs -= tickMs) await act(() => jest.advanceTimersByTimeAsync(Math.min(leftMs, tickMs)));
   };
   const settle = async () => {
     for (let round = 0; round < 3; round++) await act(() => jest.advanceTimersByTimeAsync(0));
@@ -187,7 +197,7 @@ async function play(steps) {
       jest.setSystemTime(Date.now() + ms);
       server.aheadMs -= ms;
     },
-    pong: (which) => server.send({ type: "pong", server_time: server.now, ref: which === "current" ? server.pings.findLast(Boolean) : -1 }),
+    pong: (which) => server.send({ type: "pong", server_time: server.now, ref: which === "current" ? server.pings.at(-1) : -1 }),
     connection(state) {
       server.isReachable = state === "open";
       if (server.isReachable) engage.reconnect();
@@ -210,20 +220,29 @@ async function play(steps) {
       engage.look();
     },
     user: (action) => Renderer.current?.use(action),
+    request: (id) => engage.request(id),
+    button: (campaign) => Renderer.current.post({ type: "request", campaign }),
   };
+  const look = () => {
+    const view = Renderer.current;
+    return { view: view?.offer?.id ?? null, locked: !!view?.isLocked, has_input: !!view?.text, acked: [...server.acked] };
+  };
+  const played = [];
 
   try {
     await settle();
-    for (const [index, step] of steps.entries()) {
+    for (const step of story(look)) {
+      const index = played.push(step) - 1;
       const [[name, value]] = Object.entries(step);
       if (name === "expect") {
-        const view = Renderer.current;
-        const seen = { view: view?.offer?.id ?? null, locked: view?.isLocked, has_input: !!view?.text, acked: [...server.acked] };
-        expect({ index, ...seen }).toMatchObject({ index, ...value });
-      } else if (name === "wait") await wait(value);
+        expect({ index, ...look() }).toMatchObject({ index, ...value });
+        continue;
+      }
+      if (name === "wait") await wait(value);
       else await act(async () => void actions[name](value));
       await settle();
     }
+    return played;
   } finally {
     await act(async () => root.unmount());
   }
@@ -232,4 +251,14 @@ async function play(steps) {
 beforeEach(() => jest.useFakeTimers({ doNotFake: ["setImmediate", "nextTick", "queueMicrotask"] }));
 afterEach(() => jest.useRealTimers());
 
-for (const { name, steps } of scenarios) test(name, () => play(steps));
+for (const { name, steps } of scenarios) test(name, () => play(() => steps));
+
+if (process.env.SCREEN_STORIES) {
+  test("random stories are recorded", async () => {
+    const stories = [];
+    for (let seed = 1; seed <= STORY_COUNT; seed++) {
+      stories.push({ name: `story ${seed}`, steps: await play((look) => randomStory(seed, look), TICK_MS) });
+    }
+    writeFileSync(process.env.SCREEN_STORIES, JSON.stringify(stories));
+  });
+}

@@ -6,7 +6,8 @@ import android.os.Bundle
 import android.view.View
 import android.view.ViewTreeObserver
 
-internal enum class Input { KEY, TAP }
+/** `TEXT` is a key that types text outside the open view's fields. */
+internal enum class Input { KEY, TEXT, TAP }
 
 /** Follows the app's Activities, and calls `onChange` when their state, focus or layout may have changed. */
 internal class Activities(private val onInput: (Input) -> Unit, private val onChange: () -> Unit) :
@@ -44,8 +45,11 @@ internal class Activities(private val onInput: (Input) -> Unit, private val onCh
 
     override fun onActivityResumed(activity: Activity) {
         if (activity !in inputCallbacks) {
-            val callback = InputCallback.install(activity.window, { onInput(Input.KEY) }, { onInput(Input.TAP) })
-            inputCallbacks[activity] = callback
+            inputCallbacks[activity] = InputCallback.install(
+                activity.window,
+                { isText -> onInput(if (isText) Input.TEXT else Input.KEY) },
+                { onInput(Input.TAP) },
+            )
         }
         // An Activity with a dialog's theme is too small for a view, which stays behind it.
         if (!activity.window.isFloating) {

@@ -15,7 +15,7 @@ package engage.android
 
 import engage.Delivery
 
-/** The time on screen after which a settled view counts as read. */
+/** The unbroken time on screen after which a settled view counts as read. */
 internal const val READ_MS = 5_000L
 
 internal enum class ViewState {
@@ -42,18 +42,19 @@ internal class Entry(val delivery: Delivery) {
     var state = ViewState.WAITING
         private set
 
-    /** The monotonic time at which the view was first [ViewState.ON_SCREEN]. */
-    var firstShownAtNs: Long? = null
+    var wasShown = false
         private set
+
+    /** Set for an urgent view, a requested view and the toast about a request. See Turns.kt. */
+    var turn: Turn? = null
+
+    /** Since when the urgent view has waited for a pause in the user's typing. */
+    var awaitsPauseSinceMs: Long? = null
 
     /** Whether a view that [settles when shown][settlesWhenSeen] has had its second, or the user's action (S2). */
     var isSettled = false
 
-    val wasShown: Boolean get() = firstShownAtNs != null
-    val isRead: Boolean get() = isSettled && screenTime.totalMs >= READ_MS
-
-    /** Whether the view is urgent, and still needs the user's attention (S4). */
-    val isPressing: Boolean get() = delivery.isUrgent && !isRead && !isDone
+    val isRead: Boolean get() = isSettled && screenTime.longestMs >= READ_MS
 
     /** Whether this is a survey that has been on screen, and has input, a finished step or stored answers. */
     val isBegun: Boolean get() = wasShown && delivery.kind == "survey" && (delivery.isStarted || delivery.hasProgress)
@@ -62,11 +63,12 @@ internal class Entry(val delivery: Delivery) {
 
     fun open() {
         state = ViewState.LOADING
+        awaitsPauseSinceMs = null
     }
 
     fun show() {
         state = ViewState.ON_SCREEN
-        firstShownAtNs = firstShownAtNs ?: System.nanoTime()
+        wasShown = true
     }
 
     fun finish() {

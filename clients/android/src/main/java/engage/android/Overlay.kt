@@ -40,6 +40,9 @@ internal class Overlay(val activity: Activity, val view: OpenView, val renderer:
     private val slot: String? get() = size?.getString("slot")
     private val isAtBottom: Boolean get() = isAtBottom(slot)
 
+    /** Whether the user may type on without noticing that the view has left (S4). */
+    private val mayGetMoreKeys: Boolean get() = view.isBeingAnswered || (view.isLocked && interrupted is KeySink)
+
     fun attach() {
         // Until its size is known, the WebView must not take the focus from the app.
         descendantFocusability = FOCUS_BLOCK_DESCENDANTS
@@ -52,6 +55,7 @@ internal class Overlay(val activity: Activity, val view: OpenView, val renderer:
         backButton.setEnabled(false)
         removeCallbacks(closeTimeout)
         if (webView.hasFocus()) closeKeyboard()
+        if (webView.hasFocus() && mayGetMoreKeys) KeySink(decor).attach()
         setModal(false)
         returnFocus()
         decor.removeView(this)
@@ -65,6 +69,8 @@ internal class Overlay(val activity: Activity, val view: OpenView, val renderer:
             "size" -> {
                 size = message
                 descendantFocusability = FOCUS_AFTER_DESCENDANTS
+                // The view has replaced a survey in which the user was typing. It stays locked while they type on.
+                if (view.isUrgent && decor.findFocus() is KeySink) webView.requestFocus()
             }
             // A screen reader does not notice a view that leaves the focus where it is.
             "shown" -> if (slot != "center") announceForAccessibility(message.optString("title"))
@@ -155,12 +161,7 @@ internal class Overlay(val activity: Activity, val view: OpenView, val renderer:
 
     private fun returnFocus() {
         if (!webView.hasFocus()) return
-        if (interrupted?.takeIf { it.isShown }?.requestFocus() == true) return
-        // A window that loses its focused view would otherwise focus the app's first field.
-        val focusability = decor.descendantFocusability
-        decor.descendantFocusability = FOCUS_BLOCK_DESCENDANTS
-        webView.clearFocus()
-        decor.descendantFocusability = focusability
+        if (interrupted?.takeIf { it.isShown }?.requestFocus() != true) decor.dropFocus(webView)
     }
 
     private fun goBack() {

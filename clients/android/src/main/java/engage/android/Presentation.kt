@@ -36,6 +36,11 @@ internal class Presentation(val entry: Entry, private val views: UserViews) : Op
     @Volatile override var isLocked: Boolean = false
         private set
 
+    /** When the user last changed the survey's input. Null before that, and once they have finished it. */
+    @Volatile var typedAtMs: Long? = null
+        private set
+    override val isBeingAnswered: Boolean get() = typedAtMs != null
+
     /** Messages can still arrive after the queue has removed the view. */
     private val isCurrent: Boolean get() = views.queue.current === this
 
@@ -43,8 +48,15 @@ internal class Presentation(val entry: Entry, private val views: UserViews) : Op
 
     fun reportSaved(): Unit = signal("saved")
 
-    fun prolongLock(input: Input) {
+    /** Prolongs the lock. Text starts it again, because that user has not noticed the urgent view. */
+    fun applyInput(input: Input) {
         lock?.prolong(input, clock.awakeMs())
+        if (input != Input.TEXT || !isUrgent || !isDrawn) return
+        lock = InputLock(clock.awakeMs())
+        if (isLocked) return
+        isLocked = true
+        signal("lock")
+        views.update()
     }
 
     /** Acks or unlocks the view if that is due, and sets the timers. An app may have paused those of the WebView. */
@@ -86,7 +98,7 @@ internal class Presentation(val entry: Entry, private val views: UserViews) : Op
         if (!entry.isSettled) {
             timers.set("seen", SEEN_MS - time.continuousMs, views::update)
         } else if (!entry.isRead) {
-            timers.set("read", READ_MS - time.totalMs, views::update)
+            timers.set("read", READ_MS - time.continuousMs, views::update)
         }
     }
 
@@ -108,13 +120,19 @@ internal class Presentation(val entry: Entry, private val views: UserViews) : Op
             "ready" -> if (entry.isDone) entry.close() else sendOffer()
             "size" -> slot = message.getString("slot")
             "shown" -> if (isCurrent) markShown(message)
-            "input" -> prolongLock(if (message.opt("kind") == "key") Input.KEY else Input.TAP)
+            "input" -> applyInput(inputOf(message))
             "step" -> record("ack", message)
             "draft" -> saveDraft(message.getJSONObject("draft"))
             "complete", "dismiss" -> finish(message)
             "request" -> views.requestFromView(message.getString("campaign"))
             "closed" -> entry.close()
         }
+    }
+
+    private fun inputOf(message: JSONObject): Input = when {
+        message.optBoolean("text") -> Input.TEXT
+        message.opt("kind") == "key" -> Input.KEY
+        else -> Input.TAP
     }
 
     private fun sendOffer() {
@@ -145,13 +163,17 @@ internal class Presentation(val entry: Entry, private val views: UserViews) : Op
         val hasInput = !input.keys().asSequence().all(input::isNull)
         // The renderer also repeats a draft that it has restored.
         val isChanged = input.toString() != drafts.read(delivery.key)?.opt("input")?.toString()
-        if (hasInput && isChanged) session.usage.markUsed()
+        if (hasInput && isChanged) {
+            session.usage.markUsed()
+            if (!entry.isDone) typedAtMs = clock.awakeMs()
+        }
         if (hasInput) delivery.isStarted = true
         // A message that crosses a withdrawal must not store the draft again.
         if (delivery in session.deliveries) drafts.write(user, delivery.key, draft)
     }
 
     private fun finish(message: JSONObject) {
+        typedAtMs = null
         if (isCurrent) entry.finish() else entry.close()
         // A dismissed survey keeps its draft until it settles, because it may only be snoozed.
         if (message["type"] == "dismiss") {

@@ -8,14 +8,15 @@ internal class ScreenTime {
     var continuousMs = 0L
         private set
 
-    var totalMs = 0L
+    /** The highest value that [continuousMs] has had. */
+    var longestMs = 0L
         private set
 
     /** Call it whenever `isVisible` changes, and before reading a result. */
     fun count(isVisible: Boolean, nowMs: Long) {
         val passedMs = nowMs - (countedAtMs ?: nowMs)
         continuousMs += passedMs
-        totalMs += passedMs
+        longestMs = maxOf(longestMs, continuousMs)
         countedAtMs = nowMs
         if (!isVisible) interrupt()
     }

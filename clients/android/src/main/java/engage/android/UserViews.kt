@@ -22,20 +22,22 @@ internal class UserViews(
 ) : Session.Listener {
     override val profile: Profile = Profile.EXTENDED
     val session: Session = createSession(this)
-    val queue: ViewQueue = ViewQueue(session, worker, display) { Presentation(it, this) }
+    private val attempts: Attempts = Attempts(worker, { queue.isInForeground }, ::showRequestResult)
+    val queue: ViewQueue = ViewQueue(session, worker, display, attempts) { Presentation(it, this) }
 
     fun request(campaign: String, onResult: (RequestResult) -> Unit) {
         queue.retryFailed()
         session.request(campaign, onResult)
+        update()
     }
 
     /** Requests a campaign for a view's button, and shows a toast if the campaign does not open. */
-    fun requestFromView(campaign: String): Unit = request(campaign, ::showRequestResult)
+    fun requestFromView(campaign: String): Unit = request(campaign, attempts.start(campaign))
 
     /** Applies a key or tap anywhere in the app. */
     fun markInput(input: Input) {
         session.usage.markUsed()
-        queue.current?.prolongLock(input)
+        queue.current?.applyInput(input)
     }
 
     override fun token(): String? = tokenProvider.getToken(user)?.trim()
@@ -85,10 +87,13 @@ internal class UserViews(
     }
 
     private fun showRequestResult(result: RequestResult) {
-        if (result == RequestResult.OFFERED) return
-        val toast = jsonOf("id" to "request", "payload" to jsonOf("kind" to "toast"), "ends_in_ms" to REQUEST_TOAST_MS)
-        toast.put("request_result", if (result == RequestResult.COMPLETED) "completed" else "unavailable")
-        notice(toast, worker.clock.now())
+        queue.removeRequestToast()
+        if (result != RequestResult.OFFERED) {
+            val toast = jsonOf("id" to "engage:request", "payload" to jsonOf("kind" to "toast"))
+                .put("ends_in_ms", REQUEST_TOAST_MS)
+                .put("request_result", if (result == RequestResult.COMPLETED) "completed" else "unavailable")
+            notice(toast, worker.clock.now())
+        }
         update()
     }
 }

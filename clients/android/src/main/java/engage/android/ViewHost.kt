@@ -22,6 +22,9 @@ internal interface OpenView {
     /** Whether an urgent view still ignores input (S4). */
     val isLocked: Boolean
 
+    /** Whether the user has typed in this survey since it opened, and has not finished it. */
+    val isBeingAnswered: Boolean
+
     /** Applies a message from the renderer. */
     fun receive(message: JSONObject)
 
@@ -59,10 +62,10 @@ internal data class Options(
 internal class ViewHost(
     private val application: Application,
     private val main: MainThread,
-    onInput: (Input) -> Unit,
+    private val onInput: (Input) -> Unit,
     private val onScene: (Scene) -> Unit,
 ) : Display {
-    private val activities = Activities(onInput = { main.guard { onInput(it) } }) { main.guard(::refresh) }
+    private val activities = Activities(onInput = { main.guard { reportInput(it) } }) { main.guard(::refresh) }
     private var options = Options()
     private var user: String? = null
     private var screen = ""
@@ -110,6 +113,10 @@ internal class ViewHost(
         watchesKeyboard = isNeeded
         refresh()
     }
+
+    /** Only the renderer knows whether a key in its WebView is for one of the view's fields. */
+    private fun reportInput(input: Input): Unit =
+        onInput(if (input == Input.TEXT && overlay?.hasFocus() == true) Input.KEY else input)
 
     private fun refresh() {
         val activity = activities.latest

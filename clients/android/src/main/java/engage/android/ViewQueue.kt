@@ -9,11 +9,20 @@ import engage.State
 import engage.Timers
 import engage.Worker
 
+/** A user who has typed nothing in a survey for this long has paused. */
+private const val TYPING_PAUSE_MS = 2_000L
+
+/** An urgent view waits for such a pause for this long at most. */
+private const val PAUSE_WAIT_MAX_MS = 5_000L
+
+private val OFFER_ORDER: Comparator<Entry> = compareBy({ it.delivery.isNotice }, { it.delivery.arrivedAtNs })
+
 /** Chooses the one delivery or notice that is on screen. Entry.kt has the states of a view. */
 internal class ViewQueue(
     private val session: Session,
     private val worker: Worker,
     private val display: Display,
+    private val attempts: Attempts,
     private val present: (Entry) -> Presentation,
 ) {
     private val timers = Timers(worker)
@@ -26,6 +35,7 @@ internal class ViewQueue(
     private var watchesKeyboard = false
     var current: Presentation? = null
         private set
+    val isInForeground: Boolean get() = scene.isInForeground
 
     fun entryOf(delivery: Delivery): Entry = entries.getOrPut(delivery) { Entry(delivery) }
 
@@ -45,10 +55,15 @@ internal class ViewQueue(
         kept.removeAll { it.delivery.key == key }
     }
 
+    fun removeRequestToast() {
+        kept.removeAll { it.delivery.isRequestToast }
+    }
+
     fun retryFailed(): Unit = entries.values.forEach(Entry::retryIfFailed)
 
     fun clear() {
         timers.cancelAll()
+        attempts.clear()
         kept.clear()
         replaceCurrent(null)
         watchKeyboard(false)
@@ -64,9 +79,14 @@ internal class ViewQueue(
         if (current?.let { mayStay(it.entry) } == false) replaceCurrent(null)
         timers.cancelAll()
         current?.advance(scene, timers)
-        val ready = findReady(now)
+        current?.entry?.takeIf { it.state == ViewState.ON_SCREEN }?.let { attempts.markAppeared(it.delivery.id) }
+        val all = (kept + listOfNotNull(current?.entry) + session.deliveries.unfinished().map(::entryOf))
+            .sortedWith(OFFER_ORDER)
+        val ready = findReady(all.filter { it !== current?.entry }, now)
+        val present = all.filter { it in ready || it === current?.entry }
+        takeTurns(all, present)
         watchKeyboard(current != null || ready.isNotEmpty())
-        if (scene.isKeyboardKnown) openNext(ready)
+        if (scene.isKeyboardKnown) openNext(Ranking(present))
         current?.let { watchEnd(it.delivery, now) }
     }
 
@@ -82,8 +102,7 @@ internal class ViewQueue(
     }
 
     /** Returns the entries that wait only for their turn, and defers the others. */
-    private fun findReady(now: Long): List<Entry> {
-        val others = (kept + session.deliveries.unfinished().map(::entryOf)).filter { it !== current?.entry }
+    private fun findReady(others: List<Entry>, now: Long): List<Entry> {
         val nowMs = worker.clock.awakeMs()
         val delaysMs = others.associateWith {
             it.delay.count(it.delivery.delayMs, it.delivery.belongsIn(scene), scene.isResumed, nowMs)
@@ -96,17 +115,38 @@ internal class ViewQueue(
         return ready
     }
 
-    private fun openNext(ready: List<Entry>) {
-        val turns = Turns(ready, current?.entry)
-        val (fitting, blocked) = turns.inOrder().partition { canOpen(it) && turns.hasRoomFor(it) }
+    private fun openNext(ranking: Ranking) {
+        val open = current?.entry
+        val (fitting, blocked) = ranking.inOrder().filter { it !== open }
+            .partition { canOpen(it) && (open == null || makesObsolete(it, open) || ranking.displaces(it, open)) }
         // A new view that cannot open yet must not hold the global cap.
         for (entry in blocked) {
             val holdsCap = entry.delivery.offer.optBoolean("capped") && !entry.delivery.isRequested && !entry.wasShown
             if (holdsCap) session.deliveries.defer(entry.delivery)
         }
-        val next = fitting.find { session.deliveries.resume(it.delivery) } ?: return
+        // No lower view interrupts the user while an urgent one waits for a pause.
+        val next = fitting.asSequence().takeWhile { !awaitsPause(it) }.find { session.deliveries.resume(it.delivery) }
+        if (next == null) return
+        if (open != null && makesObsolete(next, open)) kept.remove(open)
         kept.add(next)
         replaceCurrent(next)
+    }
+
+    /** The toast about a late view must not hold that view back. */
+    private fun makesObsolete(entry: Entry, open: Entry): Boolean =
+        open.delivery.isRequestToast && attempts.isWaiting(entry.delivery.id)
+
+    /** Returns whether an urgent view outside the center still waits before it hides a survey with typing (S4). */
+    private fun awaitsPause(entry: Entry): Boolean {
+        if (!entry.delivery.isUrgent || entry.delivery.isInCenter) return false
+        val pauseAtMs = (current?.typedAtMs ?: return false) + TYPING_PAUSE_MS
+        val nowMs = worker.clock.awakeMs()
+        val sinceMs = entry.awaitsPauseSinceMs ?: nowMs
+        val leftMs = minOf(pauseAtMs, sinceMs + PAUSE_WAIT_MAX_MS) - nowMs
+        if (leftMs <= 0) return false
+        entry.awaitsPauseSinceMs = sinceMs
+        timers.set("pause", leftMs, ::update)
+        return true
     }
 
     private fun replaceCurrent(next: Entry?) {
@@ -146,11 +186,13 @@ internal class ViewQueue(
     }
 
     private fun isAllowed(delivery: Delivery): Boolean = delivery.isRequested ||
-        runCatching { filter?.allows(delivery.offer.getString("id"), delivery.payload) != false }
+        runCatching { filter?.allows(delivery.id, delivery.payload) != false }
             .onFailure { worker.report("internal", "the view filter failed: $it") }.getOrDefault(false)
 
-    private fun canOpen(entry: Entry): Boolean =
-        isDue(entry) && scene.isFocused && (!scene.isKeyboardOpen || entry.delivery.isRequested || entry.isPressing)
+    private fun canOpen(entry: Entry): Boolean {
+        val awaitsKeyboard = scene.isKeyboardOpen && !entry.delivery.isRequested && !entry.delivery.isUrgent
+        return isDue(entry) && scene.isFocused && !awaitsKeyboard
+    }
 
     /** Returns whether the client knows enough to show the view, which another device may have finished (S3). */
     private fun isDue(entry: Entry): Boolean = when {

@@ -8,6 +8,7 @@ import java.net.URLDecoder
 
 private const val DELAY_MAX_SECONDS = 3600.0
 private val KINDS = setOf("banner", "toast", "modal", "survey")
+private val EDGE_SLOTS = setOf("top", "bottom", "corner")
 
 /** Percent-escapes, except those of the characters that delimit a URL's parts. */
 private val ESCAPES = Regex("(%(?!2[346bcf]|3[abdf]|40)[0-9a-f]{2})+", RegexOption.IGNORE_CASE)
@@ -26,9 +27,11 @@ internal data class Scene(
 )
 
 internal val Delivery.payload: JSONObject get() = offer.optJSONObject("payload") ?: JSONObject()
+internal val Delivery.id: String get() = offer.getString("id")
 internal val Delivery.kind: String get() = payload.optString("kind")
 internal val Delivery.isNotice: Boolean get() = offer["window"] == ""
 internal val Delivery.isUrgent: Boolean get() = offer.optBoolean("urgent")
+internal val Delivery.isTest: Boolean get() = offer.optBoolean("test")
 
 /** Whether the ack of step 0 uses up the delivery. The renderer asks for no such ack for a survey. */
 internal val Delivery.settlesWhenSeen: Boolean get() = offer.opt("settle_on") == "shown" && kind != "survey"
@@ -36,13 +39,14 @@ internal val Delivery.settlesWhenSeen: Boolean get() = offer.opt("settle_on") ==
 /** Whether this is the library's own toast about a request that opened nothing. */
 internal val Delivery.isRequestToast: Boolean get() = offer.has("request_result")
 
-/** Whether the user who requested the delivery, or the colleague who sent it as a test, is waiting for it. */
-internal val Delivery.isAwaited: Boolean get() = isRequested || offer.optBoolean("test")
+/** Whether the view covers the screen, and takes the focus. */
+internal val Delivery.isInCenter: Boolean
+    get() = payload.opt("slot") == "center" || (kind == "modal" && payload.opt("slot") !in EDGE_SLOTS)
 
 /** A view that the user has started never waits. */
 internal val Delivery.delayMs: Long
     get() {
-        val seconds = (payload.opt("delay") as? Number)?.takeUnless { isAwaited || hasProgress } ?: 0
+        val seconds = (payload.opt("delay") as? Number)?.takeUnless { isRequested || isTest || hasProgress } ?: 0
         return (seconds.toDouble().coerceIn(0.0, DELAY_MAX_SECONDS) * 1000).toLong()
     }
 
