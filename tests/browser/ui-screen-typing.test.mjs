@@ -100,6 +100,39 @@ for (const [name, resume] of Object.entries(RESUMES)) {
   });
 }
 
+for (const kind of ["modal", "survey"]) {
+  test(`the app gets no keys if the survey goes, and then the urgent ${kind} that took its focus`, async () => {
+    const screen = await startTyping();
+    await live.send(kind, "Pay", URGENT);
+    await screen.passUntil("the prompt opens", async () => (await screen.headings()).includes("Pay"), 250);
+    await live.node.api.withdraw(live.user, "feedback");
+    await screen.shows("Pay");
+    await screen.pass(4000);
+    await screen.page.keyboard.type("way ");
+    await live.withdraw("Pay");
+    await screen.shows();
+    await screen.page.keyboard.type("there ");
+    assert.deepEqual(await appInput(screen), []);
+  });
+}
+
+for (const slot of ["corner", "center"]) {
+  test(`the caret returns after the toast beside a survey was answered with the keyboard: ${slot}`, async () => {
+    const screen = await startTyping({}, slot);
+    const { keyboard } = screen.page;
+    await live.send("toast", "Pay", URGENT);
+    await screen.shows("Pay", "Why");
+    await screen.pass(1500);
+    const hasFocus = () => screen.control("Pay", "button0").evaluate((button) => button.matches(":focus"));
+    for (let count = 0; count < 5 && !(await hasFocus()); count++) await keyboard.press("Tab");
+    await keyboard.press("Enter");
+    await live.reaches({ state: "completed", data: { button: 1 } }, "Pay");
+    await keyboard.type("way");
+    assert.equal(await screen.control("Why", "answer").inputValue(), "Halfway");
+    assert.deepEqual(await appInput(screen), []);
+  });
+}
+
 test("Escape in a survey's field gives the focus back to the app, whose keys work immediately", async () => {
   const screen = await startTyping();
   await screen.page.keyboard.press("Escape");

@@ -102,4 +102,4 @@ export function redraw(element: HTMLElement, isNew: boolean, ...children: readon
   if (caret !== null && same) same.setSelectionRange?.(caret, caret);
 }
 
-export const heading = (element: HTMLElement): HTMLElement | null => element.querySelector("[tabindex]");
+export const heading = (element: ParentNode): HTMLElement | null => element.querySelector("[tabindex]");

@@ -14,7 +14,7 @@ import { createGuard, isComposing } from "./slips.ts";
 import type { Speech } from "../content/speech.ts";
 import { sheet } from "./styles.ts";
 import { applyTheme } from "./theme.ts";
-import { interruptTyping, resumeTyping } from "./typing.ts";
+import { focusTargetOf, interruptTyping, noteLostFocus, resumeTyping } from "./typing.ts";
 
 export interface Panel {
   /** The views draw into it. */
@@ -177,7 +177,7 @@ export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Sp
       element.classList.remove("yielding");
       for (const type of VIEWPORT_EVENTS) sight?.removeEventListener(type, fit);
       mover.reset();
-      const hadFocus = !isModal && root.activeElement;
+      const hadFocus = !!root.activeElement;
       const isInterrupted = !isInline && interruptTyping(root.activeElement);
       if (isModal) (element as HTMLDialogElement).close();
       host.remove();
@@ -187,7 +187,8 @@ export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Sp
       }
       // The browser gives a dialog's focus back, but not after the dialog has moved.
       const hasLostFocus = isModal && document.activeElement === document.body;
-      if (hadFocus || hasLostFocus) outside?.focus({ preventScroll: true });
+      if ((hadFocus && !isModal) || hasLostFocus) focusTargetOf(outside)?.focus({ preventScroll: true });
+      if (hadFocus && document.activeElement === document.body) noteLostFocus();
       if (caret) restoreCaret(caret);
     },
   };
