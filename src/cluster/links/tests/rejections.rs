@@ -72,6 +72,7 @@ async fn second_uuid_for_an_id_is_rejected_both_ways() {
     two.links.know(NodeId(1), one.address.to_string());
     two.until_linked(1).await;
     one.links.stop().await;
+    until("the link to be down", || !two.is_linked_to(1)).await;
     let mut imposter = config(1);
     imposter.node_uuid = "another-uuid".to_owned();
     let imposter = Node::start_at(imposter, one.address);
