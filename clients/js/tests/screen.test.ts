@@ -260,6 +260,18 @@ for (const [name, clockChangeMs] of [["offline", 0], ["offline after the clock w
   });
 }
 
+scenario("S5: a delivery expires, also if its view notices the end before the client's timer does", async (scene) => {
+  const { laptop } = scene;
+  await scene.publish({ ...SURVEY, ttlMs: 10_000 });
+  const [view] = laptop.page?.views.open() ?? [];
+  laptop.network.set("down");
+  await scene.time.pass(8000);
+  // The timer is now late, but not by enough for a sleep.
+  laptop.clockAheadMs += 2000;
+  await scene.time.pass(MOMENT_MS);
+  assert.deepEqual([screenOf(laptop), view?.delivery.signal.reason], [[], "expired"]);
+});
+
 scenario("S5: a waiting view still opens after the clock was set forward", async (scene) => {
   const { laptop } = scene;
   await scene.publish({ ...TOAST, payload: { kind: "toast", delay: 3 }, windowMs: 60_000 });

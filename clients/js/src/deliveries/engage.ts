@@ -225,6 +225,8 @@ export const connect: Connect = (options) => {
           // What was released, and is dismissed all the same, does not come back.
           if (released.has(key)) queue.delete(key);
           if (screen.get(key) !== shown) return;
+          // On a busy page, a view can notice the end of its `ttl` before the timer does.
+          if (shown.endsInMs() <= 0) return removeEnded();
           if (offer) {
             queue.set(key, offer);
             released.add(key);
