@@ -81,7 +81,7 @@ test("a restored page shows nothing of a user whom a later page has seen signed 
     status = await device.status();
   });
   if (!isRestored) return t.skip(NOT_RESTORED);
-  assert.equal(status.heading, undefined);
+  assert.ok(!status.heading, `the restored page shows "${status.heading}"`);
   await assertNothingIsSent();
 });
 
