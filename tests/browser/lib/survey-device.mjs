@@ -192,10 +192,11 @@ class Device {
   async reconnect() {
     this.setFault("none");
     await this.open();
-    await this.waitFor("is connected and has sent everything", async ({ state, pending }) => {
+    await this.waitFor("is connected and has sent everything", async ({ state, pending, saved }) => {
       // The event cuts the client's backoff short.
       if (state === "waiting") await this.page.evaluate(() => dispatchEvent(new Event("online")));
-      return state === "open" && pending === 0;
+      // In a tab that does not hold the connection, an ack is pending only once the other tab has reported it.
+      return state === "open" && pending === 0 && saved;
     });
   }
 
