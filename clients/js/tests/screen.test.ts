@@ -266,7 +266,7 @@ scenario("S5: a delivery expires, also if its view notices the end before the cl
   const [view] = laptop.page?.views.open() ?? [];
   laptop.network.set("down");
   await scene.time.pass(8000);
-  // The timer is now late, but not by enough for a sleep.
+  // This ends the ttl before the timer fires. A jump of three seconds would count as a sleep.
   laptop.clockAheadMs += 2000;
   await scene.time.pass(MOMENT_MS);
   assert.deepEqual([screenOf(laptop), view?.delivery.signal.reason], [[], "expired"]);

@@ -195,7 +195,7 @@ class Device {
     await this.waitFor("is connected and has sent everything", async ({ state, pending, saved }) => {
       // The event cuts the client's backoff short.
       if (state === "waiting") await this.page.evaluate(() => dispatchEvent(new Event("online")));
-      // In a tab that does not hold the connection, an ack is pending only once the other tab has reported it.
+      // `pending` omits an ack that is on its way to the tab with the connection. `saved` is false until it arrives.
       return state === "open" && pending === 0 && saved;
     });
   }
