@@ -311,7 +311,7 @@ impl Node {
     /// Returns [`NodeError`] if the node can never catch up. Shut it down with [`Node::give_up`].
     pub(crate) async fn until_caught_up(&self) -> Result<(), NodeError> {
         match &self.catching_up {
-            Some(catching_up) => catching_up.run(&self.core.clustered, &self.config.node.data_dir).await,
+            Some(catching_up) => catching_up.run(&self.core.clustered, self.core.shards.cluster_id(), &self.config.node.data_dir).await,
             None => Ok(()),
         }
     }

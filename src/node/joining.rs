@@ -13,6 +13,7 @@ use tracing::warn;
 
 use super::clustered::Clustered;
 use super::member_addresses::LinkRoster;
+use super::seeds::Seeds;
 use super::{NodeError, wiring};
 use crate::cluster::links::JoinerError;
 use crate::cluster::membership::wire::{JoinError, JoinRequest, Welcome, decode_join_response};
@@ -123,14 +124,23 @@ impl CatchUpFailures {
 pub(super) struct CatchingUp {
     pub(super) failures: CatchUpFailures,
     pub(super) progress: Watcher,
+    pub(super) seeds: Arc<Seeds>,
 }
 
 impl CatchingUp {
     /// Waits until the node has all its assigned replicas.
     ///
     /// # Errors
-    /// Fails on any of the [`CatchUpFailures`].
-    pub(super) async fn run(&self, clustered: &Clustered, data_dir: &Path) -> Result<(), NodeError> {
+    /// Fails on any of the [`CatchUpFailures`], or if the seeds turn out to belong to another cluster.
+    pub(super) async fn run(&self, clustered: &Clustered, cluster_id: &str, data_dir: &Path) -> Result<(), NodeError> {
+        tokio::select! {
+            biased;
+            caught_up = self.poll_replicas(clustered, data_dir) => caught_up,
+            error = self.seeds.until_other_cluster(cluster_id, data_dir) => Err(error),
+        }
+    }
+
+    async fn poll_replicas(&self, clustered: &Clustered, data_dir: &Path) -> Result<(), NodeError> {
         let mut reported = None;
         loop {
             self.failures.check(data_dir)?;

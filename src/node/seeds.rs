@@ -123,7 +123,6 @@ impl Seeds {
         let ours = home.identity().map(|identity| identity.cluster_id);
         let expected = ours.as_ref().unwrap_or(&first.cluster_id).clone();
         if let Some(host) = hosts.iter().find(|host| host.cluster_id != expected) {
-            let describe = |host: &NodeInfo| format!("{} at {}", host.name, host.address);
             let Some(ours) = ours else {
                 let describe = |host: &NodeInfo| format!("{} in {}", describe(host), host.cluster_id);
                 return Err(NodeError::SeedsDiffer { one: describe(first), other: describe(host) });
@@ -145,6 +144,24 @@ impl Seeds {
         hosts.dedup_by_key(|host| host.node);
         self.members = hosts.into_iter().map(|host| host.address).collect();
         Ok(())
+    }
+
+    /// Makes up for [`Seeds::check_hosts`] if no seed responded in time when the node started. Returns once the first
+    /// seeds respond and all belong to another cluster, as after a restore. Never returns otherwise.
+    pub(super) async fn until_other_cluster(&self, cluster_id: &str, data_dir: &Path) -> NodeError {
+        let mut backoff = Backoff::new(BACKOFF_MIN, BACKOFF_MAX);
+        while self.members.is_empty() {
+            let (hosts, _starting) = self.probe().await;
+            if hosts.iter().any(|host| host.cluster_id == cluster_id) {
+                break;
+            }
+            if let Some(host) = hosts.first() {
+                let (data_dir, ours) = (data_dir.to_owned(), cluster_id.to_owned());
+                return NodeError::OtherCluster { data_dir, ours, peer: describe(host), theirs: host.cluster_id.clone() };
+            }
+            tokio::time::sleep(backoff.next_bound()).await;
+        }
+        std::future::pending().await
     }
 
     /// Probes the seeds whenever a member has no link, because all members may have changed address. Runs until
@@ -174,6 +191,10 @@ impl Seeds {
             tokio::time::sleep(backoff.next_bound()).await;
         }
     }
+}
+
+fn describe(host: &NodeInfo) -> String {
+    format!("{} at {}", host.name, host.address)
 }
 
 /// Logs a member of another cluster, once per address and cluster.

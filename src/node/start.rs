@@ -127,7 +127,7 @@ pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>, mo
     }
     let core = started?;
     let links = links.expect("a started node has links");
-    if let Some(seeds) = seeds {
+    if let Some(seeds) = seeds.clone() {
         let Clustered { directory, roster, .. } = &core.clustered;
         resources.threads.runtime.background.spawn(seeds.probe_while_members_missing(
             core.shards.cluster_id().to_owned(),
@@ -172,9 +172,9 @@ pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>, mo
         threads.runtime.background.spawn(address.keep_fresh(Arc::clone(&core.edge)));
     }
     let failed = supervisor::spawn(&threads.runtime, &core.shards, &links, &core.clustered);
-    let catching_up = joining.map(|Joining { progress, .. }| {
+    let catching_up = joining.zip(seeds).map(|(Joining { progress, .. }, seeds)| {
         let failures = CatchUpFailures { removed: links.refused_as_removed(), rejection: core.rejection(), failed: failed.clone() };
-        CatchingUp { failures, progress }
+        CatchingUp { failures, progress, seeds }
     });
     let removed = core.obey(&config.limits);
     Ok(Node { config, secrets, has_made_cluster, threads, core, removed, server, cluster_address, failed, catching_up })

@@ -55,16 +55,12 @@ async fn removed_node_rejoins_as_new_and_keeps_its_old_data() {
     assert_enough_samples(&load.finish(&cluster).await);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow"]
-async fn restored_cluster_rejects_old_data_until_it_is_set_aside() {
-    let mut cluster = Cluster::start(Plan::of(3)).await;
-    let (user, folder) = (fresh("user"), tempfile::tempdir().expect("a temporary directory"));
-    cluster.admin().queue_plain(&user, "kept").await;
+/// Backs the cluster up, stops its three nodes, and restores the backup on the first.
+async fn restore_on_first_node(cluster: &mut Cluster) {
+    let folder = tempfile::tempdir().expect("a temporary directory");
     let backup = folder.path().join("backup");
     let file = backup.to_str().expect("a UTF-8 path");
     cluster.run_cli(1, &["backup", file]).await.succeeds();
-    let old_id = cluster.view().await.0["cluster_id"].as_str().expect("an id").to_owned();
     for index in 0..3 {
         cluster.stop(index).await;
     }
@@ -73,6 +69,34 @@ async fn restored_cluster_rejects_old_data_until_it_is_set_aside() {
     let rejected = run(&["restore", file], &environment);
     assert!(rejected.code == 1 && rejected.stderr.contains("--set-aside"), "{}", rejected.stderr);
     run(&["restore", file, "--set-aside"], &environment).succeeds();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn old_data_is_set_aside_if_the_restored_node_responds_late() {
+    let mut cluster = Cluster::start(Plan::of(3)).await;
+    let user = fresh("user");
+    cluster.admin().queue_plain(&user, "kept").await;
+    restore_on_first_node(&mut cluster).await;
+    cluster.join_via(1, &[0], &["--set-aside"]);
+    let member = cluster.member(1);
+    wait::until("the node has started", || std::future::ready((member.log().matches("node started").count() == 2).then_some(()))).await;
+    cluster.restart(0).await;
+    cluster.until_ready(1).await;
+    assert!(cluster.member(1).data_dir().join("set-aside/1/node.json").exists());
+    cluster.join_via(2, &[0], &["--set-aside"]);
+    cluster.until_healthy().await;
+    cluster.admin().delivery(&user, "kept").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn restored_cluster_rejects_old_data_until_it_is_set_aside() {
+    let mut cluster = Cluster::start(Plan::of(3)).await;
+    let user = fresh("user");
+    cluster.admin().queue_plain(&user, "kept").await;
+    let old_id = cluster.view().await.0["cluster_id"].as_str().expect("an id").to_owned();
+    restore_on_first_node(&mut cluster).await;
     cluster.restart(0).await;
     let new_id = cluster.view_of(0).await.expect("the node responds").0["cluster_id"].as_str().expect("an id").to_owned();
     assert_ne!(new_id, old_id);
