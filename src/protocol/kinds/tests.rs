@@ -79,6 +79,7 @@ fn stop_options_are_validated() {
     view_of(&json!({"kind": "tour", "if_missing": "show", "record_stops": true, "stops": [stop]}));
     for (name, value, field) in [
         ("label", json!(""), "label"),
+        ("require_label", json!("yes"), "require_label"),
         ("side", json!("start"), "side"),
         ("if_missing", json!("skip"), "if_missing"),
         ("event", json!(""), "event"),

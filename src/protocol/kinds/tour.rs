@@ -8,7 +8,7 @@ use crate::ledger::responses::stops::STOPS_MAX;
 pub(super) const FIELDS: &[&str] =
     &["kind", "title", "lang", "where", "except", "delay", "closable", "stops", "if_missing", "record_stops", "theme", "format"];
 const STOP_FIELDS: &[&str] =
-    &["title", "text", "target", "label", "side", "where", "href", "optional", "if_missing", "advance", "event", "image"];
+    &["title", "text", "target", "label", "require_label", "side", "where", "href", "optional", "if_missing", "advance", "event", "image"];
 const IF_MISSING: &[&str] = &["wait", "show"];
 
 pub(super) fn read(tour: &PayloadObject<'_>, link_schemes: &[String], faults: &mut Faults) -> BuiltInView {
@@ -28,6 +28,7 @@ pub(super) fn read(tour: &PayloadObject<'_>, link_schemes: &[String], faults: &m
         check_image(&stop, faults);
         stop.target(faults);
         stop.texts("label", Length::Title, faults);
+        stop.is("require_label", Flag::Off, faults);
         stop.word("side", &["top", "bottom", "left", "right"], faults);
         stop.page(faults);
         stop.href(link_schemes, faults);
