@@ -86,14 +86,24 @@ export const gitea = {
       control: (page) => createMenu(page).locator("[href='/repo/migrate']"),
       behind: [createMenu, navigationToggle],
     },
-    { title: "Open a repository", control: (page) => page.locator(".repo-list-link"), isClicked: true },
+    {
+      title: "Open a repository",
+      control: (page) => page.locator(".repo-list-link"),
+      isAdded: true,
+      isClicked: true,
+      detour: async (page) => {
+        await page.getByRole("link", { name: "Explore", exact: true }).click();
+        await page.waitForURL(/explore/);
+        await page.goBack();
+      },
+    },
     {
       title: "Track issues",
       control: (page) => page.locator("a:has(.octicon-issue-opened):visible"),
       isClicked: true,
       behind: [overflowMenu],
     },
-    { title: "Sort them", control: (page) => page.getByRole("link", { name: "Labels" }), isClicked: true },
+    { title: "Sort them", control: (page) => page.getByRole("link", { name: "Labels" }), isAdded: true, isClicked: true },
     { title: "Add a label", control: newLabel, isClicked: true },
     { title: "Name it", control: (page) => page.getByPlaceholder("Label name") },
   ],

@@ -87,7 +87,7 @@ window.probe = {
     return picks.map((pick) => {
       const control = controls.get(pick.identity);
       if (control) aimAt(control);
-      const element = chooseTarget(pick);
+      const element = chooseTarget({ ...pick, require_label: true });
       return { ...pick, isPresent: !!control, found: element && identify(element, data) };
     });
   },

@@ -6,7 +6,7 @@ import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
 import { button } from "../browser/lib/console.mjs";
 import { toolbar } from "../browser/lib/picker.mjs";
-import { SCREENS, settle, signIn, USER_IDS, visit } from "./session.mjs";
+import { settle, signIn, USER_IDS, visit } from "./session.mjs";
 
 const SHARE_MIN = 0.98;
 const SHOTS = new URL("../browser/shots/", import.meta.url);
@@ -74,7 +74,7 @@ export async function measureSelectors(t, setup) {
   await writeFile(new URL(`apps-${setup.app.name}-selectors.json`, SHOTS), JSON.stringify(picks, null, 1));
 
   const shares = [];
-  for (const screen of Object.keys(SCREENS)) {
+  for (const screen of ["desktop", "phone"]) {
     const bob = await signIn(t, setup, "bob", { screen });
     await bob.addInitScript(probe);
     const results = [];

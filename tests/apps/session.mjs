@@ -5,7 +5,11 @@ import { token } from "../browser/lib/tokens.mjs";
 import { DEADLINE_MS } from "../browser/lib/wait.mjs";
 import { PASSWORD } from "./server.mjs";
 
-export const SCREENS = { desktop: { width: 1280, height: 800 }, phone: { width: 390, height: 800 } };
+export const SCREENS = {
+  desktop: { width: 1280, height: 800 },
+  tablet: { width: 900, height: 700 },
+  phone: { width: 390, height: 800 },
+};
 
 /** As in most products, the IDs in Engage differ from the names in the app's addresses. */
 export const USER_IDS = { ann: "u-4711", bob: "u-4712" };

@@ -1,40 +1,63 @@
 // Builds an app's tour in the console as the administrator, and takes it as the other user.
 
 import assert from "node:assert/strict";
+import { writeFile } from "node:fs/promises";
 import { shot } from "../browser/lib/browser.mjs";
 import { button, field, link, openConsole, region } from "../browser/lib/console.mjs";
-import { pickTarget } from "../browser/lib/picker.mjs";
+import { addToWalk, startPicking, toolbar } from "../browser/lib/picker.mjs";
 import { until } from "../browser/lib/wait.mjs";
 import { settle, signIn, USER_IDS, visit } from "./session.mjs";
 
-/** The Tour template starts with a centered stop, which the tour keeps. */
-const TEMPLATE_STOPS = 3;
+/** The console's title for a stop that the author did not pick. */
+const ADDED_TITLE = "Continue here";
 
-/** Builds and launches the tour with every default of the picker's dialog. */
+const WALKS = new URL("../../clients/js/tests/walks/", import.meta.url);
+
+/** Picks the stops in one walk, and only clicks those that the console has to add. */
+async function walk(app, ann) {
+  const bar = toolbar(ann);
+  for (const { control, isAdded, isClicked, detour } of app.stops) {
+    await button(bar, "Browse").click();
+    await detour?.(ann);
+    await settle(app, ann);
+    await bar.waitFor();
+    const element = control(ann).first();
+    await element.evaluate((one) => one.scrollIntoView({ block: "center" }));
+    if (!isAdded) await addToWalk(element);
+    if (isClicked) await element.click();
+    else await clickBeside(ann);
+    await settle(app, ann);
+  }
+  if (process.env.RECORD_WALKS) {
+    const { picks, links, names } = JSON.parse(await ann.evaluate(() => localStorage.getItem("engage:walk")));
+    await writeFile(new URL(`${app.name.toLowerCase()}.json`, WALKS), `${JSON.stringify({ picks, links, names }, null, 1)}\n`);
+  }
+  await button(bar, "Finish").click();
+}
+
+/** Builds and launches the tour with every default. It replaces the template's second and third stop. */
 export async function buildTour(t, setup) {
   const { app, browser, node } = setup;
   const ann = await signIn(t, setup, "ann");
   await visit(app, ann, app.home);
   const editor = await openConsole(t, browser, node, { path: "/new?template=tour", reducedMotion: "reduce" });
-  for (const [index, { title, control, isClicked }] of app.stops.entries()) {
-    const stop = editor.getByRole("group", { name: `stop ${index + 2}`, exact: true });
-    if (index + 2 <= TEMPLATE_STOPS) await stop.locator("summary").first().click();
-    else await button(editor, "Add Stop").click();
-    await field(stop, "Title").fill(title);
-    await control(ann)
-      .first()
-      .evaluate((element) => element.scrollIntoView({ block: "center" }));
-    await pickTarget(stop, USER_IDS.ann, control(ann).first());
-    if (isClicked) await field(stop, "Advance with").selectOption({ label: "A click on the target" });
-    const [target, pages] = await Promise.all(
-      ["Target", "Pages of this stop"].map((name) => field(stop, name).inputValue()),
-    );
-    t.diagnostic(`${title}: ${target} on ${pages}`);
-    if (isClicked) await control(ann).first().click();
-    else await clickBeside(ann);
-    await settle(app, ann);
-  }
+  const stopAt = (index) => editor.getByRole("group", { name: `stop ${index + 2}`, exact: true });
+  await button(editor, "Remove stop 3").click();
+  await stopAt(0).locator("summary").first().click();
+  const dialog = await startPicking(stopAt(0), USER_IDS.ann);
+  await walk(app, ann);
+  const summary = dialog.getByRole("list", { name: "Stops of the walk" });
+  t.diagnostic(await summary.innerText());
+  assert.equal(await summary.getByRole("listitem").count(), app.stops.length);
+  await button(dialog, "Use elements").click();
   await ann.close();
+
+  for (const [index, { title, isAdded, isClicked }] of app.stops.entries()) {
+    await stopAt(index).locator("details").first().evaluate((details) => details.setAttribute("open", ""));
+    assert.equal(await field(stopAt(index), "Advance with").inputValue(), isClicked ? "click" : "button", title);
+    assert.equal((await field(stopAt(index), "Title").inputValue()) === ADDED_TITLE, !!isAdded, title);
+    await field(stopAt(index), "Title").fill(title);
+  }
   await link(editor, "Review").click();
   await button(editor, "Launch").click();
   await region(editor, "Funnel").waitFor();

@@ -56,11 +56,12 @@ export const wagtail = {
     {
       title: "Open a page",
       control: (page) => page.locator(".listing .title a"),
+      isAdded: true,
       isClicked: true,
       behind: [navigationToggle],
     },
     { title: "Check its status", control: named("Toggle status"), isClicked: true },
-    { title: "Plan its launch", control: named("Set schedule"), isClicked: true },
+    { title: "Plan its launch", control: named("Set schedule"), isAdded: true, isClicked: true },
     {
       title: "Choose a date",
       control: (page) => page.getByLabel("Go live"),

@@ -104,7 +104,7 @@ test("React and Tailwind: the picker loads on demand, and its selectors survive 
   await page.reload();
   for (const element of picked) await element.waitFor();
   await pickInApp(page.locator("circle"));
-  assert.deepEqual(await resultOf("ada"), { selector: '[data-testid="export"]', page: new URL(page.url()).pathname });
+  assert.equal((await resultOf("ada")).selector, '[data-testid="export"]');
   assert.deepEqual(errors, []);
 });
 
@@ -222,8 +222,8 @@ test("selectors leave out the author's data, and prefer a label to a position", 
     ["record", '[href^="/orders/"]', /first visible/],
   ]);
   await pickInApp(page.getByTitle("count"));
-  const { page: _, ...result } = await resultOf("fay");
-  assert.deepEqual(result, { selector: "#menu > li:nth-of-type(2) > button", target: "#menu button", label: "Inbox" });
+  const [{ target, label }] = (await resultOf("fay")).stops;
+  assert.deepEqual([target, label], ["#menu button", "Inbox"]);
 });
 
 const JOBS = ["Churn model", "Sales report", "Stock check"];
@@ -266,6 +266,7 @@ test("a pick in any row of a list means that control in each row", async (t) => 
     <ul>${rowsOf("icon", '<li>{name} <button class=remove aria-label="Remove {name}" {title}></button>')}</ul>
     <table id=costs>${rowsOf("cell", "<tr data-key={slug}><td>Daily<td {title}>{name}")}</table>
     <div style="display: flex">${rowsOf("card", "<div class=tile><h3 {title}>{name}</h3><p>Daily</p></div>")}</div>
+    <div id=files>${rowsOf("name", "<div><span>▣</span> <span {title}>{name}</span></div>")}</div>
     ${group("first")}${group("grouped")}${SPACE_FOR_TOOLBAR}`.replace("data-pick=first", ""),
   );
   await expectRowPicks(page, [
@@ -275,6 +276,7 @@ test("a pick in any row of a list means that control in each row", async (t) => 
     ["icon", ".remove", true],
     ["cell", "tbody > tr > td:nth-of-type(2)", true],
     ["card", ".tile h3", true],
+    ["name", "#files > div > span:nth-of-type(2)", true],
     ["grouped", ".event", true],
   ]);
 
@@ -331,24 +333,6 @@ test("the picker selects a diagram's node, but an icon or a logo as a whole", as
   ]);
 });
 
-test("the console marks the parts of the address below the main navigation", async (t) => {
-  const editor = await openConsole(t, browser, node, { path: "/new?template=tour", reducedMotion: "reduce" });
-  const stop = editor.getByRole("group", { name: "stop 1", exact: true });
-  const html = `<nav><a href=#content>Skip</a> <a href=/home>Home</a> <a href="{root}/jobs">Jobs</a></nav>
-    <nav aria-label=Breadcrumb><a href="{root}">Start</a> <a href="{root}/jobs/sales">Sales report</a></nav>
-    <nav><a href="{root}/jobs/sales">Overview</a> <a href="{root}/jobs/sales/runs">Runs</a></nav>
-    <button id=run>Run</button>`;
-  const page = await openPicker(t, "kim", html, "/jobs/sales");
-  const root = `/${new URL(page.url()).pathname.split("/")[1]}`;
-  await button(page, "Cancel").click();
-  const dialog = await startPicking(stop, "kim");
-  await pickInApp(button(page, "Run"));
-  await expectText(dialog, `Next cannot open ${root}/jobs/* for other users`);
-  assert.ok(await field(dialog, "/sales").isChecked());
-  await button(dialog, "Use element").click();
-  assert.equal(await field(stop, "Pages of this stop").inputValue(), `${root}/jobs/*`);
-});
-
 test("the console asks which parts of the address vary, and stores the label of the latest pick", async (t) => {
   const editor = await openConsole(t, browser, node, { path: "/new?template=tour", reducedMotion: "reduce" });
   const stop = editor.getByRole("group", { name: "stop 1", exact: true });
@@ -358,9 +342,9 @@ test("the console asks which parts of the address vary, and stores the label of 
   await button(page, "Cancel").click();
   const dialog = await startPicking(stop, "gus");
   await pickInApp(button(page, "Reports"));
-  await expectText(dialog, `Next cannot open ${root}/*/sales/* for other users`);
+  await expectText(dialog, "Next cannot open /*/*/*/* for other users");
   await checkPage(editor, "picker-address");
-  for (const part of ["/acme", "/7"]) await field(dialog, part).uncheck();
+  for (const part of [root, "/acme", "/sales", "/7"]) await field(dialog, part).uncheck();
   await expectText(dialog, `Next sends other users to ${root}/acme/sales/7.`);
   await field(dialog, "/sales").press("Space");
   await button(dialog, "Use element").click();
@@ -405,7 +389,6 @@ test("the console fills in a stop from the app, and reports each other ending", 
       addEventListener("engage", (event) => { window.client = event.detail; });`,
     tag: moduleTag("dee"),
   });
-  const pages = `${new URL(page.url()).pathname}/teams/*`;
   await button(page, "Browse").click();
   await expectText(dialog, "The picker is open");
   await link(page, "Team").click();
@@ -414,9 +397,10 @@ test("the console fills in a stop from the app, and reports each other ending", 
   await pickInApp(link(page, "Team"));
   await expectText(dialog, "You picked #team");
   await checkPage(editor, "picker");
+  await field(dialog, "Lead users there with the same clicks").uncheck();
   await button(dialog, "Use element").click();
   assert.equal(await field(stop, "Target").inputValue(), "#team");
-  assert.equal(await field(stop, "Pages of this stop").inputValue(), pages);
+  assert.equal(await field(stop, "Pages of this stop").inputValue(), "/*/*/*");
   await pickTarget(stop, "dee", page.locator("hr").last());
   await expectText(stop, "depends on the element's position");
 

@@ -6,7 +6,6 @@ import { test } from "node:test";
 import { isPersonalMarker, isPersonalName, isPersonalText, type Link, recogniseAuthor } from "../src/picker/author.ts";
 import { linkSelectors } from "../src/picker/links.ts";
 import { isStableAttribute, isStableClass } from "../src/picker/names.ts";
-import { segmentsBelowNavigation } from "../src/picker/navigation.ts";
 import { NameIndex } from "../src/picker/words.ts";
 
 const link = (path: string, text: string, place: Link["place"] = "content"): Link => ({ path, text, place });
@@ -40,25 +39,6 @@ test("a workspace is the first segment of nearly all the navigation", () => {
   for (const [path, navigation, records] of cases) {
     const links = navigation.split(" ").map((one) => link(one, "Section", "navigation"));
     assert.deepEqual(recogniseAuthor({ user: "ann", path, links }).records, records, path);
-  }
-});
-
-test("the parts of an address below the main navigation may name a record", () => {
-  const cases: [path: string, navigations: string[], below: string[]][] = [
-    ["/jobs/sales", ["/ /jobs /assets"], ["sales"]],
-    ["/jobs/sales/runs", ["/ /jobs/", "/jobs/sales /jobs/sales/runs"], ["sales", "runs"]],
-    ["/jobs/sales/runs", ["/jobs", "/jobs/sales /jobs/sales/runs /jobs/sales/code"], ["sales", "runs"]],
-    ["/#/jobs/sales", ["/#/home /#/jobs"], ["sales"]],
-    ["/admin/jobs/sales", ["/admin", "/admin/jobs /admin/team"], ["sales"]],
-    ["/admin/account", ["/admin", "/admin/jobs /admin/team"], []],
-    ["/settings/team", ["/jobs /settings /settings/team"], []],
-    ["/jobs", ["/ /jobs"], []],
-    ["/jobs-archive/old", ["/ /jobs"], []],
-    ["/jobs/sales", [], []],
-  ];
-  for (const [path, navigations, below] of cases) {
-    const links = navigations.map((navigation) => navigation.split(" "));
-    assert.deepEqual(segmentsBelowNavigation(path, links), below, `${path} with ${navigations}`);
   }
 });
 

@@ -24,6 +24,14 @@ export async function pickInApp(element) {
   await button(bar, "Confirm").click();
 }
 
+/** Picks `element`, and continues the walk. */
+export async function addToWalk(element) {
+  const bar = toolbar(element.page());
+  await button(bar, "Pick").click();
+  await point(element);
+  await button(bar, "Add and continue").click();
+}
+
 /** Sets the target of an expanded stop to `element`, which is in an app that is open as `user`. */
 export async function pickTarget(stop, user, element) {
   const dialog = await startPicking(stop, user);

@@ -34,7 +34,7 @@ export interface Author {
   readonly userIds: readonly string[];
   /** The names of workspaces and records that the page displays. */
   readonly records: readonly string[];
-  /** Words that may be the author's data. A selector avoids them, but the stop's page keeps them by default. */
+  /** Words that may be the author's data. A selector avoids them. */
   readonly possibleRecords: readonly string[];
   /** The segments of the current page's path. */
   readonly segments: readonly string[];
@@ -80,12 +80,6 @@ function findCommonFirstSegments(links: readonly Link[]): string[] {
   return [...counts].filter(([, count]) => count >= needed).map(([segment]) => segment);
 }
 
-/** Whether nearly all of the paths start with `prefix`. Each is given as its segments. */
-export function isMostlyBelow(prefix: readonly string[], paths: readonly string[][]): boolean {
-  const below = paths.filter((path) => prefix.every((segment, index) => segment === path[index]));
-  return below.length >= Math.max(WORKSPACE_LINKS_MIN, paths.length * WORKSPACE_SHARE_MIN);
-}
-
 /**
  * Whether the first segment of the page's path names a workspace. Nearly all of the navigation must be below it, in at
  * least two sections. So `acme` is one with `/acme/projects` and `/acme/billing`, but `jobs` is none with `/jobs/17`.
@@ -99,7 +93,8 @@ function isWorkspace(segment: string, links: readonly Link[]): boolean {
   for (const [first, second] of paths) {
     if (first === segment && second && !isRecordId(second)) sections.add(second);
   }
-  return sections.size >= 2 && isMostlyBelow([segment], paths);
+  const below = paths.filter(([first]) => first === segment);
+  return sections.size >= 2 && below.length >= Math.max(WORKSPACE_LINKS_MIN, paths.length * WORKSPACE_SHARE_MIN);
 }
 
 /** Returns the names of the records that a link displays. */

@@ -4,7 +4,6 @@
 import { closest, findAll, isRendered } from "../ui/host-page/target.ts";
 import { pageOf } from "../ui/content/where.ts";
 import type { Link } from "./author.ts";
-import type { Navigation } from "./navigation.ts";
 
 export const FRAMES = "iframe,embed,object";
 
@@ -112,37 +111,15 @@ function placeOf(link: Element, text: string): Link["place"] {
   return link.closest("nav,[role=navigation],[role=tablist],[role^=menu]") ? "navigation" : "content";
 }
 
-const findAppLinks = (): HTMLAnchorElement[] =>
+export const findAppLinks = (): HTMLAnchorElement[] =>
   findAll("a[href]:not([href='#'])").filter(
     (link): link is HTMLAnchorElement => link instanceof HTMLAnchorElement && link.origin === location.origin,
   );
 
-export const pathOf = ({ pathname, hash }: HTMLAnchorElement | Location): string => pageOf(pathname + hash);
+export const pathOf = ({ pathname, hash }: HTMLAnchorElement | Location | URL): string => pageOf(pathname + hash);
 
 export const readLinks = (): Link[] =>
   findAppLinks().map((link) => {
     const text = link.textContent.trim();
     return { path: pathOf(link), text, place: placeOf(link, text) };
   });
-
-/** Returns the navigation bar or sidebar that has a link to another page. */
-function navigationAround(link: Element): Element | undefined {
-  const within = (selector: string): Element | undefined => closest(link, (one) => one.matches(selector));
-  // A skip link or a language switch leads to the current page, whichever that is.
-  const staysOnPage = /^($|\?|#(?!!?\/))/.test(link.getAttribute("href") ?? "");
-  if (staysOnPage || within(`${BREADCRUMBS},footer`)) return undefined;
-  // A header may hold both the main navigation and a record's tabs.
-  const bar = within("nav,[role=navigation]") ?? within("header,aside,[role=banner],[role=menubar]");
-  return bar ?? within("[role=menu]");
-}
-
-/** Reads the page's navigation bars and sidebars. Those inside the main content count only if there is no other. */
-export function readNavigations(): Navigation[] {
-  const paths = new Map<Element, string[]>();
-  for (const link of findAppLinks()) {
-    const navigation = navigationAround(link);
-    if (navigation) paths.set(navigation, [...(paths.get(navigation) ?? []), pathOf(link)]);
-  }
-  const outer = [...paths].filter(([navigation]) => !closest(navigation, (one) => one.matches("main,[role=main]")));
-  return (outer.length > 0 ? outer : [...paths]).map(([, links]) => links);
-}

@@ -33,14 +33,19 @@ function matchingRowOf(other: Element, element: Element, row: Element): Element 
   return otherParent && parent && matchingRowOf(otherParent, parent, row);
 }
 
-/** Returns the rows around `row`. Rows differ in their text, unlike a bar that a page repeats at its top and bottom. */
+const hasText = (element: Element): boolean => element.textContent.trim() !== "";
+
+/**
+ * Returns the rows around `row`. Rows differ in their text, unlike a bar that a page repeats at its top and bottom. An
+ * icon and the name beside it are not two rows.
+ */
 function neighboursOf(row: Element): Element[] {
   if (row.matches(CELLS)) return [];
   const rows = [...(row.parentNode?.children ?? [])].filter((one) => one.localName === row.localName);
   const index = rows.indexOf(row);
   return rows
     .slice(Math.max(0, index - NEIGHBOURS_MAX), index + NEIGHBOURS_MAX + 1)
-    .filter((one) => one !== row && isRendered(one))
+    .filter((one) => one !== row && isRendered(one) && hasText(one) === hasText(row))
     .filter((one) => one.textContent !== row.textContent || labelsOf(one)[0] !== labelsOf(row)[0]);
 }
 
@@ -77,6 +82,12 @@ function findList(element: Element, row: Element, author: Author): List | undefi
   return byName.find(startsInList) ?? byName.find(spansGroups) ?? byPath.find(startsInList);
 }
 
+/** Whether the selector of `inner` matches only in one row of `outer`, because it has that row's position. */
+function keepsPositionIn(inner: List, outer: List): boolean {
+  const isInOuterRow = (match: Element): boolean => outer.row.contains(match);
+  return inner.selector.includes(":nth-") && findAll(inner.selector).every(isInOuterRow);
+}
+
 /** Returns the lists that repeat an element, the innermost first. */
 export function findLists(element: Element, author: Author): List[] {
   const lists: List[] = [];
@@ -84,5 +95,5 @@ export function findLists(element: Element, author: Author): List[] {
     const list = findList(element, row, author);
     if (list) lists.push(list);
   }
-  return lists;
+  return lists.filter((list, index) => !lists.slice(index + 1).some((outer) => keepsPositionIn(list, outer)));
 }

@@ -10,15 +10,16 @@ import { addressOf, haveSameLabel, isCounterpart, listCandidates } from "./candi
 import { FRAMES, isPickable } from "./elements.ts";
 import { type Identification, isListOfRecords } from "./records.ts";
 import { findLists, type List } from "./rows.ts";
+import type { Target } from "./walk.ts";
 
 /** A longer text is content, and not the name of a control. */
 const LABEL_LENGTH_MAX = 80;
 
-/** A tour ignores the label if only one element matches, so the selector should match several for every role. */
-const LABEL_MATCHES_MIN = 4;
-
 /** Controls with the same label in two of these are different controls. */
 const SECTIONS = "dialog,form,[role$=dialog],[role=tabpanel]";
+
+/** The text of these is what the author has typed. */
+const EDITORS = "textarea,[contenteditable]:not([contenteditable=false])";
 
 const WARNINGS = {
   frame: "A tour cannot point inside a frame. This selects the whole frame.",
@@ -54,6 +55,9 @@ export interface Meanings {
 
 export const chosenOf = ({ alone, eachRow, isEachRow }: Meanings): Description => (isEachRow && eachRow) || alone;
 
+export const targetOf = ({ selector, labelled }: Description): Target | undefined =>
+  labelled ?? (selector === undefined ? undefined : { target: selector });
+
 /** Whether `other` is a hidden copy of a control, such as the one that replaces it on a phone. */
 function isHiddenCopy(element: Element, other: Element): boolean {
   if (addressOf(element) !== addressOf(other) || (isRendered(other) && reachOf(other) > 0)) return false;
@@ -61,10 +65,13 @@ function isHiddenCopy(element: Element, other: Element): boolean {
   return addressOf(element) !== "" || (haveSameLabel(element, other) && sectionOf(element) === sectionOf(other));
 }
 
+const withoutSpaces = (text: string): string => text.replace(/\s/g, "");
+
 function sharedLabelsOf(element: Element, author: Author): string[] {
   // The text of a link to another record is usually that record's name.
   if (segmentsOf(addressOf(element)).some((part) => isRecordId(part) && !author.segments.includes(part))) return [];
-  const labels = labelsOf(element);
+  const typed = element.closest(EDITORS) || element.querySelector(EDITORS) ? withoutSpaces(element.textContent) : "";
+  const labels = labelsOf(element).filter((label) => !typed.includes(withoutSpaces(label)));
   // The text beside an avatar is a person's name.
   const name = element.querySelector("[class*=avatar i]") && element.textContent.trim() && labels[0];
   return labels.filter(
@@ -74,8 +81,7 @@ function sharedLabelsOf(element: Element, author: Author): string[] {
 
 /** Returns each pair of a selector and a label that the element has, the best first. */
 function listLabelled(element: Element, author: Author): Labelled[] {
-  const breadthOf = (target: string): number => Math.min(findAll(target).length, LABEL_MATCHES_MIN);
-  const targets = [...listCandidates(element, author).named].sort((a, b) => breadthOf(b) - breadthOf(a));
+  const targets = listCandidates(element, author).named;
   return sharedLabelsOf(element, author).flatMap((label) => targets.map((target) => ({ target, label })));
 }
 

@@ -6,16 +6,22 @@ import { make } from "../ui/frame/dom.ts";
 import { isOpenPopover } from "../ui/host-page/overlays.ts";
 import { findAll } from "../ui/host-page/target.ts";
 import { parentOf } from "./elements.ts";
-import { chosenOf, type Meanings } from "./selector.ts";
+import type { Recorder } from "./recorder.ts";
+import { chosenOf, type Meanings, targetOf } from "./selector.ts";
 import { createSheet, TOOLBAR_CSS } from "./styles.ts";
 
 /** No event reports that the app has opened a dialog or replaced the page's content. */
 const ATTACH_EVERY_MS = 100;
 
+const NOT_STORED = "The browser's storage is blocked or full, so your picks and clicks are lost when a page loads.";
+
 export interface PickerState {
   isBrowsing: boolean;
   hovered?: Element;
-  selected?: Meanings & { readonly page: string; readonly records: readonly string[] };
+  selected?: Meanings;
+  /** Why the selected element was not added. */
+  error?: string;
+  readonly recorder: Recorder;
 }
 
 export const selectedElement = ({ selected }: Readonly<PickerState>): Element | undefined =>
@@ -25,6 +31,7 @@ interface Actions {
   setBrowsing(isBrowsing: boolean): void;
   selectParent(): void;
   toggleEachRow(): void;
+  addAndContinue(): void;
   confirm(): void;
   cancel(): void;
   keydown(event: KeyboardEvent): void;
@@ -62,9 +69,10 @@ export function createToolbar(state: Readonly<PickerState>, actions: Actions, si
   const eachRow = button("Each row", actions.toggleEachRow);
   const cancel = button("Cancel", actions.cancel);
   const move = button("Move bar", () => bar.classList.toggle("top"));
+  const add = button("Add and continue", actions.addAndContinue);
   const confirm = button("Confirm", actions.confirm, "primary");
   const modes = make("div", { class: "modes" }, pick, browse);
-  const buttons = make("div", { class: "buttons" }, modes, eachRow, parent, move, cancel, confirm);
+  const buttons = make("div", { class: "buttons" }, modes, eachRow, parent, move, cancel, add, confirm);
   const status = make("div", { role: "status" });
   const keys = make("small", {});
   // A click leaves the focus in the app, because some menus close when they lose it.
@@ -94,25 +102,33 @@ export function createToolbar(state: Readonly<PickerState>, actions: Actions, si
 
   return {
     update() {
-      const { isBrowsing } = state;
+      const { isBrowsing, recorder } = state;
       const selected = state.selected && chosenOf(state.selected);
       eachRow.hidden = !state.selected?.eachRow;
       eachRow.setAttribute("aria-pressed", `${!!state.selected?.isEachRow}`);
       pick.setAttribute("aria-pressed", `${!isBrowsing}`);
       browse.setAttribute("aria-pressed", `${isBrowsing}`);
       parent.setAttribute("aria-disabled", `${!(selected && parentOf(selected.element))}`);
-      confirm.setAttribute("aria-disabled", `${!selected?.selector}`);
+      const pickCount = recorder.pickCount();
+      const target = selected && targetOf(selected);
+      const canFinish = pickCount > 0 && !selected;
+      parent.hidden = add.hidden = isBrowsing;
+      add.setAttribute("aria-disabled", `${!target}`);
+      confirm.setAttribute("aria-disabled", `${!target && !canFinish}`);
+      confirm.textContent = canFinish ? "Finish" : "Confirm";
+      const progress = pickCount > 0 ? `${pickCount} picked. ` : "";
       const instruction = isBrowsing
-        ? "Go to the page, or open the menu. Then choose Pick."
+        ? "Use your app to reach the next stop, and then choose Pick. The tour repeats the clicks that lead there."
         : "Click the element for this stop. Choose Browse to use your app first.";
+      const warning = state.error ?? selected?.warning ?? (recorder.isStored() ? undefined : NOT_STORED);
       status.replaceChildren(
-        selected ? make("code", {}, selected.labelled?.target ?? selected.selector) : instruction,
-        make("p", { class: "warning" }, selected?.warning),
+        selected ? make("code", {}, target?.target) : progress + instruction,
+        make("p", { class: "warning" }, warning),
       );
       const rowKey = eachRow.hidden ? "" : " · Alt+R: each row";
       keys.textContent = isBrowsing
         ? "Alt+P: pick"
-        : `Alt+P: browse · Tab, arrows: select${rowKey} · Enter: confirm · Esc: cancel`;
+        : `Alt+P: browse · Tab, arrows: select${rowKey} · Shift+Enter: add · Enter: confirm`;
     },
     finish(message) {
       for (const part of [buttons, keys, hoveredBox, selectedBox]) part.remove();

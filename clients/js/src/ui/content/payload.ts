@@ -116,6 +116,8 @@ export interface Stop {
   readonly target?: string;
   /** If several elements match `target`, only the one with this text or accessible name counts. */
   readonly label?: Texts;
+  /** `label` must also match if only one element matches `target`. */
+  readonly require_label?: boolean;
   /** The side of the target on which the card goes, if it fits. */
   readonly side?: Side;
   readonly where?: string;

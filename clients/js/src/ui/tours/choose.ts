@@ -1,7 +1,7 @@
 /**
  * Chooses the element that a tour stop points at, among all that match its selector.
  */
-import { hasLabel } from "./label.ts";
+import { hasLabel, withoutCounts } from "./label.ts";
 import type { Stop } from "../content/payload.ts";
 import { isInOverlay } from "../host-page/backdrop.ts";
 import { topOverlay } from "../host-page/overlays.ts";
@@ -15,12 +15,17 @@ const CANDIDATES_MAX = 50;
 const FAILURES_MAX = 3;
 
 /** How a stop names its target. */
-export type Locator = Pick<Stop, "target" | "label">;
+export type Locator = Pick<Stop, "target" | "label" | "require_label">;
 
-/** Returns the elements that a stop can mean. `label` decides only if several match the selector. */
-export function findMatches({ target, label }: Locator): Element[] {
+/** Returns the elements that a stop can mean. Unless `label` is required, it decides only between several. */
+export function findMatches({ target, label, require_label }: Locator): Element[] {
   const matches = typeof target === "string" ? findAll(target) : [];
-  return label && matches.length > 1 ? matches.filter(hasLabel(label)) : matches;
+  if (!label || (matches.length === 1 && !require_label)) return matches;
+  const exact = matches.filter(hasLabel(label));
+  if (exact.length > 0 || !require_label) return exact;
+  // "Show 12 more" has another count for each user. Between "Last 7 days" and "Last 30 days", the number decides.
+  const withOtherCount = matches.filter(hasLabel(label, withoutCounts));
+  return withOtherCount.length === 1 ? withOtherCount : [];
 }
 
 /** Whether a stop's target is on the page behind the app's dialog, which may have made that page inert. */

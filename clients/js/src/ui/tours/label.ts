@@ -13,6 +13,8 @@ const tidy = (text: string): string => text.replace(/\s+/g, " ").trim();
 
 const fold = (text: string): string => tidy(text).normalize().toLowerCase();
 
+export const withoutCounts = (text: string): string => fold(text.replace(/\b\d[\d.,]*\b/g, ""));
+
 /** Returns the text without icons, and without counts and the control's own menu, which differ between users. */
 function wordsOf(node: Node): string {
   if (node instanceof Text) return node.data;
@@ -46,7 +48,7 @@ export function labelsOf(element: Element): string[] {
 }
 
 /** Returns a test for any translation of `label`, because the app's language may differ from the tour's. */
-export function hasLabel(label: Texts): (element: Element) => boolean {
-  const translations = (typeof label === "object" ? Object.values(label) : [label]).map((text) => fold(`${text}`));
-  return (element) => labelsOf(element).some((name) => translations.includes(fold(name)));
+export function hasLabel(label: Texts, normalize: (text: string) => string = fold): (element: Element) => boolean {
+  const translations = (typeof label === "object" ? Object.values(label) : [label]).map((text) => normalize(`${text}`));
+  return (element) => labelsOf(element).some((name) => translations.includes(normalize(name)));
 }

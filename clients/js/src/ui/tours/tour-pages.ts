@@ -5,6 +5,7 @@ import { followLink } from "../frame/dom.ts";
 import { askRouter } from "../host-page/navigation.ts";
 import type { Stop, Tour } from "../content/payload.ts";
 import { barePath, belongs, isHashRoute } from "../content/where.ts";
+import { showsIfMissing } from "./tour-rescue.ts";
 
 /** A relative link such as `team.html` or `#/team` names only the end of its page's address. */
 const patternOf = (href: string): string => (/^(\/|$|[a-z][\w+.-]*:)/i.test(href) ? href : href.replace(/^(\.\.?\/)*/, "*/"));
@@ -20,6 +21,15 @@ export const isStopOn = (tour: Tour, index: number, path: string): boolean => {
   const stop = tour.stops[index] as Stop;
   const isInherited = (): boolean => belongs(tour.where, path) || (index > 0 && isStopOn(tour, index - 1, path));
   return isOwnPage(stop, path) || (!stop.where && isInherited());
+};
+
+/**
+ * Whether a stop may also appear wherever its target is, because Next cannot open its own page. The first stop's pages
+ * decide where the tour starts, and a stop that is set to wait does so.
+ */
+export const mayLeaveOwnPage = (tour: Tour, index: number): boolean => {
+  const { target, where, href } = tour.stops[index] as Stop;
+  return index > 0 && !!target && !href && `${where}`.includes("*") && showsIfMissing(tour, index);
 };
 
 /** Goes from `path` to a stop's page. `prepare` is called first, unless the user is there or it has no address. */

@@ -12,7 +12,7 @@ import { watchPresses } from "./press.ts";
 import { scrollToward, uncover, viewport, visibleBox } from "../host-page/sight.ts";
 import { closest, focused, openModal } from "../host-page/target.ts";
 import { cardContent } from "./tour-card.ts";
-import { isOwnPage, isStopOn, openPage, withPage } from "./tour-pages.ts";
+import { isOwnPage, isStopOn, mayLeaveOwnPage, openPage, withPage } from "./tour-pages.ts";
 import { type Marks, readMarks, type StopEvent, withEvent } from "./tour-record.ts";
 import { allowsRescue, type Rescue, showsIfMissing } from "./tour-rescue.ts";
 import { isFree, type Placement, watchStuckStop } from "./stuck-stop.ts";
@@ -30,6 +30,9 @@ const MISSING_AFTER_MS = 5000;
 
 /** An optional stop is skipped once its target has been absent from its page for this long. */
 const SKIP_AFTER_MS = 1500;
+
+/** After a click that should open a stop's page, the stop waits this long before it uses a target on another page. */
+const OPENING_MS = 1500;
 
 /** An overlay can appear without moving the target, so its visible part is also measured at this interval. */
 const MEASURE_EVERY_MS = 200;
@@ -89,6 +92,8 @@ export function createTour(stage: Stage): View {
   let marks: Marks = [];
   /** Whether this page has acked that the tour is on screen. */
   let isAcked = false;
+  /** When the user finished the previous stop on this page. */
+  let reachedAt = -Infinity;
   /** Only later events advance the stop. */
   let eventsBefore = Infinity;
   const trail = isPreview ? undefined : createTrail(`${subject.id}`, () => `${subject.window} ${highest}`);
@@ -104,9 +109,19 @@ export function createTour(stage: Stage): View {
   /** A request overrides the tour's `where`. A stop's own page still applies, because its target is there. */
   const isOn = (path: string, index: number): boolean => isStopOn(subject.requested ? { ...payload(), where: "*" } : payload(), index, path);
 
+  /** Whether the app is probably still opening the current stop's page. */
+  const isPageOpening = (): boolean => {
+    const previous = payload().stops[at - 1];
+    const hasActed = previous?.advance === "click" || !!previous?.event;
+    return hasActed && previous.where !== stop().where && performance.now() - reachedAt < OPENING_MS;
+  };
+
+  const mayAppear = (path: string, index: number): boolean =>
+    isOn(path, index) || (mayLeaveOwnPage(payload(), index) && !isPageOpening());
+
   /** In what a stop can stand now, and beside what. */
   const spotOf = (path: string, index: number): Placement => {
-    if (!isOn(path, index)) return {};
+    if (!mayAppear(path, index)) return {};
     const candidate = payload().stops[index] as Stop;
     const isCurrent = index === at || index === drawnAt();
     const beside = chooseTarget(candidate, isCurrent ? target : undefined, isCurrent ? failed : []);
@@ -183,6 +198,7 @@ export function createTour(stage: Stage): View {
     }
     rescuer?.finishAt(found ?? overlay);
     at = to;
+    reachedAt = performance.now();
     if (to > highest) {
       highest = to;
       if (hasStarted) subject.markStarted?.();
@@ -392,7 +408,7 @@ export function createTour(stage: Stage): View {
       const substitute = isStuck ? rescuer?.findSubstitute({ stop: stop(), previous: payload().stops[at - 1], path, page: page(), placePrevious: () => spotOf(path, at - 1) }) : undefined;
       const next = substitute?.rescue;
       const { parent: spot, anchor } = substitute ?? usual;
-      const parent = !spot && !rescue && panel.isOpen && isThere && target && isOn(path, at) && parentDuringGrace();
+      const parent = !spot && !rescue && panel.isOpen && isThere && target && mayAppear(path, at) && parentDuringGrace();
       if (parent) return parent;
       const isChanged = next !== rescue;
       [rescue, lostAt] = [next, 0];

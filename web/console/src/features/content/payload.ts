@@ -131,6 +131,7 @@ export interface Stop {
   image?: Image;
   target?: string;
   label?: Texts;
+  require_label?: boolean;
   side?: "top" | "bottom" | "left" | "right";
   where?: string;
   href?: string;

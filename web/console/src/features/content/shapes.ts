@@ -42,7 +42,7 @@ const questionTypes = [
   object({ type: oneOf("info") }, { href: string, button: texts }),
 ];
 const question: Check = (value) => questionBase(value) && questionTypes.some((check) => check(value));
-const target = { target: string, label: texts, side: string, optional: flag, if_missing: string };
+const target = { target: string, label: texts, require_label: flag, side: string, optional: flag, if_missing: string };
 const stop = object(
   { title: texts },
   { text: texts, image, ...target, where: string, href: string, advance: string, event: string },

@@ -38,6 +38,7 @@ const LABELS = new Map(
     thanks: "Thank-you message",
     target: "Element",
     label: "Target label",
+    require_label: "Requires the target label",
     match: "Rules",
     percent: "Percentage",
     personalize: "Personalisation",

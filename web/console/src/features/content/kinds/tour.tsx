@@ -15,6 +15,7 @@ import { FlagInput, OverrideInput, StringInput, TextInput, TextInputs } from "..
 import { StepList } from "../fields/StepList";
 import type { Stop, Tour } from "../payload";
 import { PickButton } from "../picker/PickButton";
+import type { StopPosition } from "../picker/PickerDialog";
 import { byLanguage, optionalText, requiredText, type TextEntry, withPrefix } from "../texts";
 
 const ADVANCES = { button: "The Next button", click: "A click on the target", event: "An event" };
@@ -71,7 +72,7 @@ export function TourFields(tour: Binding<Tour>): ReactNode {
           </Notice>
         )}
         <StepList list={at(tour, "stops")} noun="stop" add={{ Stop: newStop }} describe={describe} isLocked={isLocked}>
-          {(stop) => <StopFields {...stop} />}
+          {(stop, index) => <StopFields stop={stop} stops={at(tour, "stops")} index={index} />}
         </StepList>
         <TextInput entry={tourTitle(tour)} />
       </Card>
@@ -93,14 +94,14 @@ export function TourFields(tour: Binding<Tour>): ReactNode {
   );
 }
 
-function StopFields(stop: Binding<Stop>): ReactNode {
+function StopFields({ stop, stops, index }: StopPosition & { stop: Binding<Stop> }): ReactNode {
   const event = at(stop, "event");
   return (
     <>
       <TextInputs entries={stopTexts(stop)} />
       <ImageFields {...at(stop, "image")} />
       <StringInput label="Target" {...at(stop, "target")} hint="A CSS selector such as #export" placeholder="None" />
-      <PickButton stop={stop} />
+      <PickButton stops={stops} index={index} />
       {(stop.value.target || stop.value.label) && <LabelField {...stop} />}
       <div className="fields">
         <AdvanceSelect {...stop} />
@@ -143,10 +144,15 @@ function LabelField(stop: Binding<Stop>): ReactNode {
       ? `Its translations under Languages also match: ${formatList(others)}.`
       : "If your app has other languages, translate it under Languages.";
   return (
-    <TextInput
-      entry={targetLabel(stop)}
-      hint={`If several elements match, the stop uses the one with this text. ${translations}`}
-    />
+    <>
+      <TextInput
+        entry={targetLabel(stop)}
+        hint={`If several elements match, the stop uses the one with this text. ${translations}`}
+      />
+      {stop.value.label && (
+        <FlagInput label="Require this text even if only one element matches" {...at(stop, "require_label")} />
+      )}
+    </>
   );
 }
 

@@ -6,17 +6,26 @@ interface PageFieldsProps {
   page: string;
   /** Whether each segment of `page` differs between users. */
   varying: boolean[];
+  /** Whether the stop before advances with a click. */
+  isLedByClick: boolean;
   onChange: (varying: boolean[]) => void;
 }
 
-export function PageFields({ page, varying, onChange }: PageFieldsProps): ReactNode {
+function describeWay({ page, varying, isLedByClick }: PageFieldsProps): string {
+  if (isLedByClick) return "Users get there by clicking the previous stop's target.";
+  if (!varying.includes(true)) return `Next sends other users to ${page}.`;
+  return `Next cannot open ${patternOf(page, varying)} for other users. Pick again, and click your way there from the previous stop, or fill in “Address to open”.`;
+}
+
+export function PageFields(props: PageFieldsProps): ReactNode {
+  const { page, varying, onChange } = props;
   return (
     <fieldset>
       <legend>Is this address the same for every user?</legend>
       <div className="stack">
         <p>
-          Mark the parts that vary, such as the name of a user, a workspace or a record. The first marks are a guess:
-          names, IDs, and the parts below an address in your app's navigation.
+          Mark the parts that vary, such as the name of a user, a workspace or a record. A part is marked unless your
+          walk showed that it is the same for everyone.
         </p>
         <div className="row">
           {segmentsOf(page).map((segment, index) => (
@@ -30,9 +39,7 @@ export function PageFields({ page, varying, onChange }: PageFieldsProps): ReactN
           ))}
         </div>
         <p role="status" className="muted small">
-          {varying.includes(true)
-            ? `Next cannot open ${patternOf(page, varying)} for other users. Lead them there with a stop that they click, or fill in “Address to open”.`
-            : `Next sends other users to ${page}.`}
+          {describeWay(props)}
         </p>
       </div>
     </fieldset>

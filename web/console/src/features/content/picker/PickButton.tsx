@@ -1,18 +1,17 @@
 import { Crosshair } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { Button } from "@/ui/Button";
-import type { Binding } from "../binding";
-import type { Stop } from "../payload";
-import { PickerDialog } from "./PickerDialog";
+import { PickerDialog, type StopPosition } from "./PickerDialog";
 
-export function PickButton({ stop }: { stop: Binding<Stop> }): ReactNode {
+export function PickButton(position: StopPosition): ReactNode {
   const [isOpen, setOpen] = useState(false);
   return (
     <div className="row">
       <Button onClick={() => setOpen(true)}>
         <Crosshair /> Pick element
       </Button>
-      {isOpen && <PickerDialog stop={stop} onClose={() => setOpen(false)} />}
+      <span className="muted small">You can pick the following stops in the same walk through your app.</span>
+      {isOpen && <PickerDialog {...position} onClose={() => setOpen(false)} />}
     </div>
   );
 }

@@ -1,13 +1,23 @@
-import type { Stop } from "../payload";
+import { patternOf, segmentsOf } from "./pages";
+
+/** A stop that the picker has derived from the author's walk. */
+export interface PickedStop {
+  target: string;
+  label: string | undefined;
+  where: string | undefined;
+  advance: "click" | undefined;
+  /** Whether the author only clicked the element on the way to a pick. */
+  isAdded: boolean;
+}
 
 export interface Picked {
-  target: string;
-  /** Tells the element apart from the others that match `target`. */
-  label: string | undefined;
-  /** The path of the author's page. */
+  /** The clicks that led to the first pick. */
+  lead: PickedStop[];
+  first: PickedStop;
+  /** The path of the page of the first pick. */
   page: string | undefined;
-  /** The segments of `page` that the picker recognised as names of records. */
-  records: unknown[];
+  /** The later picks, with the clicks that led to them. */
+  rest: PickedStop[];
 }
 
 /** The limits of `target` and `where`, and of `label`, in the payload schema. */
@@ -17,17 +27,30 @@ const LABEL_LENGTH_MAX = 200;
 const isLine = (value: unknown, lengthMax = LENGTH_MAX): value is string =>
   typeof value === "string" && value.length <= lengthMax && /^\P{Cc}+$/u.test(value);
 
-/** Validates the data of the picker's ack. Any client of the user can send anything in it. */
-export function readPicked(data: unknown): Picked | undefined {
-  const { selector, target = selector, label, page, records }: Record<string, unknown> = Object(data);
-  if (!isLine(selector)) return undefined;
+const readPath = (value: unknown): string | undefined => (isLine(value) && /^\/(?!\/)/.test(value) ? value : undefined);
+
+function readStop(data: unknown): PickedStop | undefined {
+  const { target, label, where, advance, isAdded }: Record<string, unknown> = Object(data);
+  if (!isLine(target) || !(label === undefined || isLine(label, LABEL_LENGTH_MAX))) return undefined;
   return {
-    ...(isLine(target) && isLine(label, LABEL_LENGTH_MAX) ? { target, label } : { target: selector, label: undefined }),
-    page: isLine(page) && page.startsWith("/") ? page : undefined,
-    records: Array.isArray(records) ? records : [],
+    target,
+    label,
+    where: readPath(where),
+    advance: advance === "click" ? advance : undefined,
+    isAdded: isAdded === true,
   };
 }
 
-/** Returns the stop's label after a pick. Picking the same element again keeps the translations. */
-export const labelAfterPick = (current: Stop["label"], picked: string | undefined): Stop["label"] =>
-  typeof current === "object" && Object.values(current).some((text) => text === picked) ? current : picked;
+/** Validates the data of the picker's ack. Any client of the user can send anything in it. */
+export function readPicked(data: unknown): Picked | undefined {
+  const { selector, target = selector, label, page: path, stops }: Record<string, unknown> = Object(data);
+  const page = readPath(path);
+  // A client of 0.8.0 records no walk, so nothing shows that a part of the address is the same for every user.
+  const everySegment = segmentsOf(page ?? "").map(() => true);
+  const listed = Array.isArray(stops) ? stops : [{ target, label, where: page && patternOf(page, everySegment) }];
+  const valid = listed.flatMap((stop) => readStop(stop) ?? []);
+  const index = valid.findIndex((stop) => !stop.isAdded);
+  const first = valid[index];
+  if (!first || valid.length < listed.length) return undefined;
+  return { lead: valid.slice(0, index), first, page, rest: valid.slice(index + 1) };
+}

@@ -1,1 +1,0 @@
-import{TemplateGallery as e}from"./TemplateGallery-BOWMtZTc.js";import{Vr as t,kt as n}from"./index-ZS5k-5rd.js";var r=t();function i(){return r.jsx(n,{title:`New campaign`,description:`Choose a template. You can change everything before you launch it.`,children:r.jsx(e,{})})}export{i as default};
