@@ -214,7 +214,7 @@ test("selectors leave out the author's data, and prefer a label to a position", 
   );
   await expectPicks(page, [
     ["tab", '[href$="/wiki"]'],
-    ["own", "a", /label, “Code”/],
+    ["own", "#tabs a", /label, “Code”/],
     ["attributes", ".account"],
     ["copy", ".invite"],
     ["opener", "#menu button", /label, “More”/],
@@ -305,7 +305,7 @@ test("the items of menus, bars and forms are not rows of records", async (t) => 
   );
   await expectRowPicks(page, [
     ["navigation", '[href$="/sales-report"]', false],
-    ["menu", "div", false],
+    ["menu", ".entry", false],
     ["bar", '[data-testid="tool"]', false],
     ["command", "#commands button", false],
     ["field", '[name="sales-report"]', false],

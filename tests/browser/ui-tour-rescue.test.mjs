@@ -399,3 +399,38 @@ test("a filled quota closes a tour that was only seen, but not one that was begu
   await press(begun, "next");
   await sees(begun, LAST.title);
 });
+
+test("a stop whose page Next cannot open appears wherever its target is", async () => {
+  const page = await open([WELCOME, { ...OPEN_MENU, where: "/records/*" }, { ...EXPORT, where: "/records/*" }]);
+  await press(page, "next");
+  await ringIsOn(page, "#more");
+  await page.locator("#more").click();
+  await ringIsOn(page, "#export");
+  await recorded(2, "seen", "seen", "seen");
+});
+
+test("a stop that is set to wait keeps to its own pages", async () => {
+  const page = await open([WELCOME, { ...OPEN_MENU, where: "/records/*", if_missing: "wait" }]);
+  await press(page, "next");
+  await assertHidden(page);
+});
+
+test("the first stop keeps to its own pages", async () => {
+  await live.put({ kind: "tour", stops: [{ ...OPEN_MENU, where: "/records/*" }] });
+  await assertHidden(await openDevice());
+});
+
+test("a required label must match the only element, but its count may differ", async () => {
+  const html = '<button id="more">Show 5 more</button> <button id="field">Leave</button>';
+  const stops = [
+    { title: "Translated", target: "#field", label: "Billing" },
+    { title: "Counted", target: "#more", label: "Show 12 more", require_label: true },
+    { title: "Absent", target: "#field", label: "Billing", require_label: true, if_missing: "wait" },
+  ];
+  const page = await open(stops, {}, { html, script: "" });
+  for (const selector of ["#field", "#more"]) {
+    await ringIsOn(page, selector);
+    await press(page, "next");
+  }
+  await assertHidden(page);
+});
