@@ -43,7 +43,6 @@ export async function buildTour(t, setup) {
   const editor = await openConsole(t, browser, node, { path: "/new?template=tour", reducedMotion: "reduce" });
   const stopAt = (index) => editor.getByRole("group", { name: `stop ${index + 2}`, exact: true });
   await button(editor, "Remove stop 3").click();
-  await stopAt(0).locator("summary").first().click();
   const dialog = await startPicking(stopAt(0), USER_IDS.ann);
   await walk(app, ann);
   const summary = dialog.getByRole("list", { name: "Stops of the walk" });
