@@ -133,12 +133,12 @@ for (const isSinglePage of [false, true]) {
     assert.equal(await recording(app), null);
 
     await expectText(dialog, "Added, because you clicked it on the way");
+    await expectText(dialog, "Invite #invite on /settings/team");
     await checkPage(editor, "picker-walk");
+    for (const number of [4, 5, 6]) await field(dialog, `Title of stop ${number}`).fill(`Stop ${number}`);
     await button(dialog, "Use elements").click();
-    for (const number of [4, 5, 6]) {
-      await stopAt(number).locator("summary").first().click();
-      await field(stopAt(number), "Title").fill(`Stop ${number}`);
-    }
+    await expectText(stopAt(3), "3. Continue here");
+    await expectText(stopAt(5), "5. Stop 5");
     await link(editor, "Review").click();
     await button(editor, "Launch").click();
     await region(editor, "Funnel").waitFor();

@@ -266,6 +266,7 @@ test("a pick in any row of a list means that control in each row", async (t) => 
     <ul>${rowsOf("icon", '<li>{name} <button class=remove aria-label="Remove {name}" {title}></button>')}</ul>
     <table id=costs>${rowsOf("cell", "<tr data-key={slug}><td>Daily<td {title}>{name}")}</table>
     <div style="display: flex">${rowsOf("card", "<div class=tile><h3 {title}>{name}</h3><p>Daily</p></div>")}</div>
+    <table>${rowsOf("column", "<tr><td><a href=#>Daily</a><td class=subject><a href=# {title}>{name}</a>")}</table>
     <div id=files>${rowsOf("name", "<div><span>▣</span> <span {title}>{name}</span></div>")}</div>
     ${group("first")}${group("grouped")}${SPACE_FOR_TOOLBAR}`.replace("data-pick=first", ""),
   );
@@ -276,6 +277,7 @@ test("a pick in any row of a list means that control in each row", async (t) => 
     ["icon", ".remove", true],
     ["cell", "tbody > tr > td:nth-of-type(2)", true],
     ["card", ".tile h3", true],
+    ["column", ".subject a", true],
     ["name", "#files > div > span:nth-of-type(2)", true],
     ["grouped", ".event", true],
   ]);

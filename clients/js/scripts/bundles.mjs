@@ -64,14 +64,14 @@ async function bundle(source, options = {}) {
 }
 
 /**
- * Bundles a script, and minifies it again with Oxc, whose choice of names compresses about 5 % better than esbuild's.
+ * Bundles a script, and minifies it with Oxc, whose output compresses about 5 % better than esbuild's.
  * @param {string} source A path in src/.
  * @param {"iife" | "esm"} format
  * @returns {Promise<string>}
  */
 async function bundleScript(source, format = "iife") {
   const options = { module: format === "esm", compress: { target: TARGETS } };
-  const { code, errors } = await minify("bundle.js", await bundle(source, { format }), options);
+  const { code, errors } = await minify("bundle.js", await bundle(source, { format, minify: false }), options);
   if (errors.length) throw new Error(`cannot minify ${source}: ${errors[0].message}`);
   return `${code}\n`;
 }

@@ -13,7 +13,7 @@ const summaryOf = (walk: Walk): string[] =>
     [label ?? target, where, advance, isAdded && "added"].filter(Boolean).join(" "),
   );
 
-const recordedIn = (app: string): Walk => JSON.parse(readFileSync(new URL(`walks/${app}.json`, import.meta.url), "utf8"));
+const recordedIn = (app: string): Walk => JSON.parse(readFileSync(`tests/walks/${app}.json`, "utf8"));
 
 test("a walk through Gitea leaves out the detour, and the author's repository", () => {
   assert.deepEqual(summaryOf(recordedIn("gitea")), [

@@ -126,6 +126,7 @@ test("classes and attributes of a state, a look or a language are not stable", (
     ["data-command", "docmanager:save", true],
     ["data-tooltip-content", "Settings", false],
     ["data-menu-placement-value", "top", false],
+    ["data-look", "outlined", false],
     ["data-workspace", "acme", false],
     ["type", "submit", true],
     ["type", "button", false],

@@ -126,19 +126,23 @@ export function listCandidates(element: Element, author: Author): Candidates {
 export function listRowCandidates(element: Element, row: Element, author: Author): Partial<Candidates> {
   const { named } = listCandidates(element, author);
   const steps: string[] = [];
+  /** The names of the elements between the row and the element, such as that of a table's cell. */
+  const partNames: string[] = [];
   for (let inner: Element | null = element; inner !== row; inner = inner.parentElement) {
     // A selector cannot lead from a row into a component.
     if (!inner) return { named };
     steps.unshift(stepTo(inner));
+    if (inner !== element) partNames.push(...namesOf(inner, author));
   }
   const rowNames = element === row ? [] : namesOf(row, author);
-  const ownNames = [...namesOf(element, author), tagOf(element), ["", ...steps].join(" > ").trim()];
+  const inNamedPart = partNames.map((partName) => `${partName} ${tagOf(element)}`);
+  const ownNames = [...namesOf(element, author), tagOf(element), ...inNamedPart, ["", ...steps].join(" > ").trim()];
   const inNamedRow = rowNames.flatMap((rowName) => ownNames.map((name) => `${rowName} ${name}`));
   const path = pathBelow(ancestorsOf(row, author), [tagOf(row), ...steps].join(" > "));
 
   // A tag may match whatever else another user's page has, so it comes last, and only below an ancestor.
   const endsInTag = (selector: string): boolean => ` ${selector}`.endsWith(` ${tagOf(element)}`);
   const byTag = named.filter((selector) => endsInTag(selector) && selector !== tagOf(element));
-  const selectors = [...named.filter((selector) => !endsInTag(selector)), ...inNamedRow, ...byTag];
+  const selectors = [...named.filter((selector) => !endsInTag(selector)), ...inNamedRow, ...byTag, ...inNamedPart];
   return { named: selectors.filter(fits), path: fits(path) ? path : undefined };
 }

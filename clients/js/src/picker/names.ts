@@ -36,7 +36,7 @@ const VARIANTS = anyOf(`
   warning xl xs`);
 const UTILITY = new RegExp(`^${UTILITIES}($|-)|(^|-)${VARIANTS}$|^btn$`);
 
-const LAYOUT_ATTRIBUTE = /(^|-)(align|color|orientation|placement|popper|side|size|theme|variant)$/;
+const LAYOUT_ATTRIBUTE = /(^|-)(align|color|look|orientation|placement|popper|side|size|theme|variant)$/;
 
 /** The values of these attributes are translated, or name a user or a record. */
 const CONTENTS = anyOf(`

@@ -72,6 +72,9 @@ interface RecorderOptions {
 const pageAt = (path: string): string =>
   barePath(path) + (isHashRoute(path) ? "" : (/^#!?\/[^?]*/.exec(location.hash)?.[0] ?? ""));
 
+/** Whether a click in the app can have caused a navigation, unlike Back or a reload. */
+const isForward = (type: NavigationType | undefined): boolean => type === "push" || type === "replace";
+
 function load(window: string): Recording {
   try {
     const stored: Recording | null = JSON.parse(localStorage.getItem(STORAGE_KEY) ?? "null");
@@ -137,7 +140,7 @@ export function startRecorder({ window, path, user, signal }: RecorderOptions): 
   }
 
   function navigate({ navigationType, destination, downloadRequest }: NavigateEvent): void {
-    if (navigationType === "traverse" || navigationType === "reload") return interrupt();
+    if (!isForward(navigationType)) interrupt();
     const url = new URL(destination.url);
     const staysOnPage = downloadRequest !== null || (destination.sameDocument && pathOf(url) === pathOf(location));
     if (staysOnPage || clickedAt === undefined || performance.now() - clickedAt > CLICK_OPENS_WITHIN_MS) return;
@@ -164,6 +167,8 @@ export function startRecorder({ window, path, user, signal }: RecorderOptions): 
   }
 
   function begin(): void {
+    // The author may have gone back before the picker could start on the page that the click opened.
+    if (!isForward(globalThis.navigation?.activation?.navigationType)) recording.opening = undefined;
     isLoading = false;
     addVisit();
     isLoading = true;

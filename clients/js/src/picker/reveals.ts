@@ -31,7 +31,8 @@ function findUsable(): Set<Element> {
     const { width, height, left, right } = element.getBoundingClientRect();
     // `reachOf` is too slow for every element.
     const mayBeClipped = isInCollapsed || right <= 0 || left >= innerWidth;
-    const isVisible = width > 0 && height > 0 && element.checkVisibility({ checkOpacity: true, checkVisibilityCSS: true });
+    const isHidden = element.checkVisibility?.({ checkOpacity: true, checkVisibilityCSS: true }) === false;
+    const isVisible = width > 0 && height > 0 && !isHidden;
     if (isVisible && (!mayBeClipped || reachOf(element) === 2) && (!overlay || isInOverlay(element, overlay))) usable.add(element);
     const children = [...(element.shadowRoot?.children ?? []), ...element.children];
     const isCollapsed = children.length > 0 && Math.min(width, height) < 2 && getComputedStyle(element).overflow !== "visible";

@@ -15,6 +15,9 @@ import type { Target } from "./walk.ts";
 /** A longer text is content, and not the name of a control. */
 const LABEL_LENGTH_MAX = 80;
 
+/** Names are only hints, and must leave room for the stops in the picker's result. */
+const NAME_LENGTH_MAX = 30;
+
 /** Controls with the same label in two of these are different controls. */
 const SECTIONS = "dialog,form,[role$=dialog],[role=tabpanel]";
 
@@ -43,6 +46,7 @@ export interface Description {
   /** Replaces a selector that needs a position. */
   readonly labelled?: Labelled;
   readonly warning?: string;
+  readonly name?: string;
 }
 
 /** The meanings of a picked element, between which the author can switch. */
@@ -55,8 +59,8 @@ export interface Meanings {
 
 export const chosenOf = ({ alone, eachRow, isEachRow }: Meanings): Description => (isEachRow && eachRow) || alone;
 
-export const targetOf = ({ selector, labelled }: Description): Target | undefined =>
-  labelled ?? (selector === undefined ? undefined : { target: selector });
+export const targetOf = ({ selector, labelled, name }: Description): Target | undefined =>
+  labelled ?? (selector === undefined ? undefined : { target: selector, name });
 
 /** Whether `other` is a hidden copy of a control, such as the one that replaces it on a phone. */
 function isHiddenCopy(element: Element, other: Element): boolean {
@@ -142,8 +146,9 @@ export function describe(element: Element, author: Author): Meanings {
   const lists = findLists(element, author);
   const records = lists.find((list) => isListOfRecords(element, list, identificationOf(usual), author));
   const list = records ?? lists[0];
+  const alone = records ? describeAlone(element, author, "reject") : usual;
   return {
-    alone: records ? describeAlone(element, author, "reject") : usual,
+    alone: { ...alone, name: sharedLabelsOf(element, author).find((label) => label.length <= NAME_LENGTH_MAX) },
     eachRow: list && describeEachRow(element, list, author),
     isEachRow: records !== undefined,
   };

@@ -26,7 +26,7 @@ export const TOOLBAR_CSS = `
 .hovered, .selected { position: fixed; border-radius: 3px; outline: 2px dashed #4f46e5; box-shadow: 0 0 0 3px #fff }
 .selected { outline-style: solid; background: #4f46e526 }
 section {
-  position: fixed; inset: auto 12px 12px; display: grid; gap: 8px; max-width: 720px; margin: auto; padding: 12px;
+  position: fixed; inset: auto 12px 12px; display: grid; gap: 8px; max-width: 780px; margin: auto; padding: 12px;
   border: 1px solid #52525b; border-radius: 12px; background: #18181b; color: #fafafa; box-shadow: 0 8px 24px #0005;
   font: 14px/1.4 system-ui, sans-serif; overflow-wrap: anywhere; pointer-events: auto;
 }
@@ -34,7 +34,7 @@ section.top { inset: 12px 12px auto }
 p { margin: 0 }
 small { color: #b4b4bc; font-size: 12px }
 .warning { color: #fcd34d }
-.buttons { display: flex; flex-wrap: wrap; gap: 6px }
+.buttons { display: flex; flex-wrap: wrap; justify-content: flex-end; gap: 6px }
 .modes { margin-right: auto; border-radius: 6px; background: #3f3f46 }
 button {
   padding: 6px 12px; border: 0; border-radius: 6px; background: #3f3f46; color: inherit; font: inherit; cursor: pointer;

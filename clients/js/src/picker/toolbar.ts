@@ -72,7 +72,8 @@ export function createToolbar(state: Readonly<PickerState>, actions: Actions, si
   const add = button("Add and continue", actions.addAndContinue);
   const confirm = button("Confirm", actions.confirm, "primary");
   const modes = make("div", { class: "modes" }, pick, browse);
-  const buttons = make("div", { class: "buttons" }, modes, eachRow, parent, move, cancel, add, confirm);
+  const ways = make("div", { class: "buttons" }, cancel, add, confirm);
+  const buttons = make("div", { class: "buttons" }, modes, eachRow, parent, move, ways);
   const status = make("div", { role: "status" });
   const keys = make("small", {});
   // A click leaves the focus in the app, because some menus close when they lose it.
@@ -118,7 +119,7 @@ export function createToolbar(state: Readonly<PickerState>, actions: Actions, si
       confirm.textContent = canFinish ? "Finish" : "Confirm";
       const progress = pickCount > 0 ? `${pickCount} picked. ` : "";
       const instruction = isBrowsing
-        ? "Use your app to reach the next stop, and then choose Pick. The tour repeats the clicks that lead there."
+        ? "Click your way to the next element, as your users will. Then choose Pick."
         : "Click the element for this stop. Choose Browse to use your app first.";
       const warning = state.error ?? selected?.warning ?? (recorder.isStored() ? undefined : NOT_STORED);
       status.replaceChildren(

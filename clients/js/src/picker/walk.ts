@@ -7,6 +7,8 @@
 export interface Target {
   readonly target: string;
   readonly label?: string;
+  /** The element's text, by which the author recognises the stop in the console. */
+  readonly name?: string;
 }
 
 /** The author arrived on a page. */

@@ -31,7 +31,7 @@ const STYLES = `
   display: flex; flex-direction: column;
   border: 1px solid var(--line); border-radius: var(--round); background: var(--back); color: var(--text);
   box-shadow: 0 1px 2px rgb(16 20 40 / .06), 0 12px 40px rgb(16 20 40 / .16);
-  font: 400 15px/1.5 var(--engage-font, var(--theme-font, system-ui), system-ui, -apple-system, "Segoe UI", Roboto, "Helvetica Neue", Arial, sans-serif);
+  font: 400 15px/1.5 var(--engage-font, var(--theme-font, system-ui), system-ui, sans-serif);
   text-align: start; pointer-events: auto; -webkit-font-smoothing: antialiased; -webkit-text-size-adjust: 100%;
 }
 .corner { bottom: calc(var(--gap) + var(--keyboard, 0px) + env(safe-area-inset-bottom)); inset-inline-end: var(--gap); width: 384px; }
@@ -109,15 +109,15 @@ svg { display: block; width: 20px; height: 20px; fill: none; stroke: currentColo
 h2:focus-visible { outline: 0; }
 
 /* Across the page: one line, as long as there is room for it. */
-.top > :not(.close, .bar), .bottom > :not(.close, .bar) { width: min(600px, 100%); margin: 0 auto; }
-.top > .line, .bottom > .line { flex-direction: row; align-items: center; justify-content: center; width: 100%; padding: 10px 60px; gap: 4px 20px; }
-.top > .line > :not(.close), .bottom > .line > :not(.close) { padding: 0; }
-.top > .line .foot, .bottom > .line .foot { flex: none; }
-.top > .line h2, .top > .line p, .bottom > .line h2, .bottom > .line p { display: inline; margin: 0; padding: 0; font-size: 15px; }
-.top > .line h2, .bottom > .line h2 { margin-inline-end: 8px; }
-.top > .line .body > div, .bottom > .line .body > div { display: inline-flex; justify-content: center; width: 72px; height: 34px; margin: 0 8px; vertical-align: middle; }
-.top > .line .button, .bottom > .line .button { min-height: 34px; padding: 5px 14px; font-size: 14px; }
-.top > .line .close, .bottom > .line .close { top: 50%; transform: translateY(-50%); }
+:is(.top, .bottom) > :not(.close, .bar) { width: min(600px, 100%); margin: 0 auto; }
+:is(.top, .bottom) > .line { flex-direction: row; align-items: center; justify-content: center; width: 100%; padding: 10px 60px; gap: 4px 20px; }
+:is(.top, .bottom) > .line > :not(.close) { padding: 0; }
+:is(.top, .bottom) > .line .foot { flex: none; }
+:is(.top, .bottom) > .line :is(h2, p) { display: inline; margin: 0; padding: 0; font-size: 15px; }
+:is(.top, .bottom) > .line h2 { margin-inline-end: 8px; }
+:is(.top, .bottom) > .line .body > div { display: inline-flex; justify-content: center; width: 72px; height: 34px; margin: 0 8px; vertical-align: middle; }
+:is(.top, .bottom) > .line .button { min-height: 34px; padding: 5px 14px; font-size: 14px; }
+:is(.top, .bottom) > .line .close { top: 50%; transform: translateY(-50%); }
 
 /* Questions. */
 .head { flex: none; min-height: 48px; padding: 20px 20px 8px; }
@@ -143,9 +143,8 @@ h2:focus-visible { outline: 0; }
 .stars .on { color: var(--accent); }
 .stars .on svg { fill: currentColor; }
 .faces input:checked + span { background: var(--accent); color: var(--on-accent); }
-.ends { display: flex; justify-content: space-between; gap: 16px; margin-top: 6px; font-size: 13px; line-height: 1.35; }
+.ends { display: flex; justify-content: space-between; gap: 16px; margin-top: 6px; font-size: 13px; line-height: 1.35; color: var(--muted); }
 .ends span:last-child { text-align: end; }
-.ends { color: var(--muted); }
 
 /* Several questions on a page. A grid's rows stack unless there is room for each title beside its scale. */
 :is(.question, .grid) + :is(.question, .grid) { margin-top: 24px; }
@@ -221,9 +220,9 @@ h2:focus-visible { outline: 0; }
 @media (max-width: 640px) {
   .panel { --gap: 12px; }
   .corner, .checklist:not(.collapsed) { inset-inline: var(--gap); width: auto; }
-  .top > .line, .bottom > .line { flex-direction: column; align-items: flex-start; padding: 14px 20px; gap: 10px; }
-  .top > .line .body, .bottom > .line .body { padding-inline-end: 32px !important; }
-  .top > .line .close, .bottom > .line .close { top: 10px; transform: none; }
+  :is(.top, .bottom) > .line { flex-direction: column; align-items: flex-start; padding: 14px 20px; gap: 10px; }
+  :is(.top, .bottom) > .line .body { padding-inline-end: 32px !important; }
+  :is(.top, .bottom) > .line .close { top: 10px; transform: none; }
   .center .body { padding: 24px 20px 4px; }
   .center .head { padding-inline: 20px; }
   .center .foot { padding: 16px 20px 20px; }
@@ -236,9 +235,9 @@ h2:focus-visible { outline: 0; }
 }
 /* A preview is as wide as its place, whatever the window is. */
 @container (max-width: 640px) {
-  .top > .line, .bottom > .line { flex-direction: column; align-items: flex-start; padding: 14px 20px; gap: 10px; }
-  .top > .line .body, .bottom > .line .body { padding-inline-end: 32px !important; }
-  .top > .line .close, .bottom > .line .close { top: 10px; transform: none; }
+  :is(.top, .bottom) > .line { flex-direction: column; align-items: flex-start; padding: 14px 20px; gap: 10px; }
+  :is(.top, .bottom) > .line .body { padding-inline-end: 32px !important; }
+  :is(.top, .bottom) > .line .close { top: 10px; transform: none; }
 }
 /* A phone held sideways, or a page at 400 %: beside the buttons there is no room for what is asked. All of it scrolls. */
 @media (max-height: 440px) {

@@ -92,8 +92,8 @@ export function createTour(stage: Stage): View {
   let marks: Marks = [];
   /** Whether this page has acked that the tour is on screen. */
   let isAcked = false;
-  /** When the user finished the previous stop on this page. */
-  let reachedAt = -Infinity;
+  /** Until when the app may still be opening the current stop's page. */
+  let openingUntil = 0;
   /** Only later events advance the stop. */
   let eventsBefore = Infinity;
   const trail = isPreview ? undefined : createTrail(`${subject.id}`, () => `${subject.window} ${highest}`);
@@ -109,15 +109,8 @@ export function createTour(stage: Stage): View {
   /** A request overrides the tour's `where`. A stop's own page still applies, because its target is there. */
   const isOn = (path: string, index: number): boolean => isStopOn(subject.requested ? { ...payload(), where: "*" } : payload(), index, path);
 
-  /** Whether the app is probably still opening the current stop's page. */
-  const isPageOpening = (): boolean => {
-    const previous = payload().stops[at - 1];
-    const hasActed = previous?.advance === "click" || !!previous?.event;
-    return hasActed && previous.where !== stop().where && performance.now() - reachedAt < OPENING_MS;
-  };
-
   const mayAppear = (path: string, index: number): boolean =>
-    isOn(path, index) || (mayLeaveOwnPage(payload(), index) && !isPageOpening());
+    isOn(path, index) || (mayLeaveOwnPage(payload(), index) && performance.now() > openingUntil);
 
   /** In what a stop can stand now, and beside what. */
   const spotOf = (path: string, index: number): Placement => {
@@ -197,8 +190,9 @@ export function createTour(stage: Stage): View {
       return over();
     }
     rescuer?.finishAt(found ?? overlay);
+    const { where } = drawnStop();
     at = to;
-    reachedAt = performance.now();
+    openingUntil = isOpening && where !== stop().where ? performance.now() + OPENING_MS : 0;
     if (to > highest) {
       highest = to;
       if (hasStarted) subject.markStarted?.();

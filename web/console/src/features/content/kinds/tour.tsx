@@ -15,7 +15,7 @@ import { FlagInput, OverrideInput, StringInput, TextInput, TextInputs } from "..
 import { StepList } from "../fields/StepList";
 import type { Stop, Tour } from "../payload";
 import { PickButton } from "../picker/PickButton";
-import type { StopPosition } from "../picker/PickerDialog";
+import type { StopPosition } from "../picker/usePickResult";
 import { byLanguage, optionalText, requiredText, type TextEntry, withPrefix } from "../texts";
 
 const ADVANCES = { button: "The Next button", click: "A click on the target", event: "An event" };

@@ -1,7 +1,8 @@
 import { Crosshair } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { Button } from "@/ui/Button";
-import { PickerDialog, type StopPosition } from "./PickerDialog";
+import { PickerDialog } from "./PickerDialog";
+import type { StopPosition } from "./usePickResult";
 
 export function PickButton(position: StopPosition): ReactNode {
   const [isOpen, setOpen] = useState(false);

@@ -4,9 +4,6 @@ import { patch } from "../binding";
 import type { Stop } from "../payload";
 import type { Picked, PickedStop } from "./picked";
 
-/** The author's data must not end up in a title, so an added stop does not quote its element. */
-const ADDED_TITLE = "Continue here";
-
 /** The changes that a walk needs beside the stop for which it was started. */
 export interface Lead {
   /** Whether the walk clicked the previous stop's target, although that stop advances with Next. */
@@ -39,7 +36,7 @@ function withPick(stop: Stop, { target, label, where, advance }: PickedStop): St
   });
 }
 
-const newStop = (picked: PickedStop): Stop => withPick({ title: picked.isAdded ? ADDED_TITLE : "" }, picked);
+const newStop = (picked: PickedStop): Stop => withPick({ title: picked.title }, picked);
 
 interface Change {
   lead: Lead;

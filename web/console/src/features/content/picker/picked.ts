@@ -4,6 +4,10 @@ import { patternOf, segmentsOf } from "./pages";
 export interface PickedStop {
   target: string;
   label: string | undefined;
+  /** The element's text, by which the author recognises the stop. */
+  name: string | undefined;
+  /** The title if this becomes a new stop. */
+  title: string;
   where: string | undefined;
   advance: "click" | undefined;
   /** Whether the author only clicked the element on the way to a pick. */
@@ -24,17 +28,22 @@ export interface Picked {
 const LENGTH_MAX = 500;
 const LABEL_LENGTH_MAX = 200;
 
+/** The author's data must not end up in a title, so an added stop does not quote its element. */
+const ADDED_TITLE = "Continue here";
+
 const isLine = (value: unknown, lengthMax = LENGTH_MAX): value is string =>
   typeof value === "string" && value.length <= lengthMax && /^\P{Cc}+$/u.test(value);
 
 const readPath = (value: unknown): string | undefined => (isLine(value) && /^\/(?!\/)/.test(value) ? value : undefined);
 
 function readStop(data: unknown): PickedStop | undefined {
-  const { target, label, where, advance, isAdded }: Record<string, unknown> = Object(data);
+  const { target, label, name = label, where, advance, isAdded }: Record<string, unknown> = Object(data);
   if (!isLine(target) || !(label === undefined || isLine(label, LABEL_LENGTH_MAX))) return undefined;
   return {
     target,
     label,
+    name: isLine(name) ? name : undefined,
+    title: isAdded === true ? ADDED_TITLE : "",
     where: readPath(where),
     advance: advance === "click" ? advance : undefined,
     isAdded: isAdded === true,
