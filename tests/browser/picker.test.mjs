@@ -275,7 +275,7 @@ test("a pick in any row of a list means that control in each row", async (t) => 
     ["link", "#recent a", true],
     ["button", "#queue button", true],
     ["icon", ".remove", true],
-    ["cell", "tbody > tr > td:nth-of-type(2)", true],
+    ["cell", "#costs > tbody > tr > td:nth-of-type(2)", true],
     ["card", ".tile h3", true],
     ["column", ".subject a", true],
     ["name", "#files > div > span:nth-of-type(2)", true],
