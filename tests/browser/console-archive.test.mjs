@@ -91,7 +91,9 @@ test("archived campaigns load on demand, keep their IDs and take no follow-ups",
   await page.reload();
   await expectText(names, /^current$/);
   assert.deepEqual([...queries], ["?archived=false"]);
-  await link(page, "Archived").click();
+  await link(page, "All").click();
+  await page.getByRole("row").filter({ hasText: "Archived" }).waitFor();
+  await link(page, "Archived 1").click();
   await expectText(names, /^Old notice$/);
   await checkPage(page, "campaigns-archived");
 

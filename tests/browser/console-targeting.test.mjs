@@ -70,7 +70,7 @@ test("job: size an audience", async (t) => {
   await expectText(users, "40 of 40 known users");
   await press(field(users, "Users who match rules"));
   await fillRule(users, 1, "plann", "is", "pro");
-  await expectText(users.getByRole("status"), /\b0 of 40 known users.*plann/);
+  await expectText(users.getByRole("status"), /Unknown until users connect: 0 of 40 known users so far.*plann/);
   await fillRule(users, 1, "beta", "is", "true");
   await expectText(users, "8 of 40 known users");
   await fillRule(users, 1, "plan", "is", "pro");

@@ -1,12 +1,30 @@
 import { Button as BaseButton } from "@base-ui/react/button";
 import { Copy, type LucideIcon } from "lucide-react";
-import { type ComponentProps, type ReactNode, useState } from "react";
+import { type ComponentProps, type MouseEvent, type ReactNode, useState } from "react";
 
-type ButtonProps = ComponentProps<"button"> & { variant?: "primary" | "danger" | "ghost" };
+type ButtonProps = ComponentProps<"button"> & {
+  variant?: "primary" | "danger" | "ghost";
+  /** Whether users click it several times in quick succession, as they do to add items. */
+  isRepeatable?: boolean;
+};
+
+/** The second click of a double click would repeat a request, or press the button that has taken the first one's place. */
+function ignoreRepeatedClick(event: MouseEvent): void {
+  if (event.detail < 2) return;
+  event.preventDefault();
+  event.stopPropagation();
+}
 
 /** A button. It keeps the focus while it is disabled, so that keyboard users do not lose their place. */
-export function Button({ variant, className = "", ...props }: ButtonProps): ReactNode {
-  return <BaseButton focusableWhenDisabled className={`button ${variant ?? ""} ${className}`} {...props} />;
+export function Button({ variant, isRepeatable, className = "", ...props }: ButtonProps): ReactNode {
+  return (
+    <BaseButton
+      focusableWhenDisabled
+      className={`button ${variant ?? ""} ${className}`}
+      onClickCapture={isRepeatable ? undefined : ignoreRepeatedClick}
+      {...props}
+    />
+  );
 }
 
 export function IconButton({
@@ -15,7 +33,7 @@ export function IconButton({
   ...props
 }: ButtonProps & { icon: LucideIcon; label: string }): ReactNode {
   return (
-    <Button variant="ghost" className="icon" aria-label={label} title={label} {...props}>
+    <Button variant="ghost" className="icon" isRepeatable aria-label={label} title={label} {...props}>
       <Icon />
     </Button>
   );

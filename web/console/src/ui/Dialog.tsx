@@ -6,6 +6,8 @@ import { ErrorNotice } from "./Notice";
 interface DialogProps {
   title: string;
   onClose: () => void;
+  /** Runs before `onClose` if the user presses Cancel, but not if they press Escape. */
+  onCancel?: () => void;
   /** The main button. Without it, the dialog only has Close. */
   action?: { label: string; run: () => void; isDangerous?: boolean; isDisabled?: boolean };
   /** The action's request. The dialog shows its error, and stays open while it is pending. */
@@ -17,13 +19,18 @@ interface DialogProps {
 }
 
 /** A modal form that is open while it is mounted. */
-export function Dialog({ title, onClose, action, mutation, buttons, isWide, children }: DialogProps): ReactNode {
+export function Dialog(props: DialogProps): ReactNode {
+  const { title, onClose, onCancel, action, mutation, buttons, isWide, children } = props;
   const isPending = mutation?.isPending ?? false;
   const isBlocked = isPending || action?.isDisabled;
   function submit(event: SyntheticEvent): void {
     event.preventDefault();
     event.stopPropagation();
     if (!isBlocked) action?.run();
+  }
+  function cancel(): void {
+    onCancel?.();
+    onClose();
   }
   return (
     <BaseDialog.Root open disablePointerDismissal onOpenChange={() => isPending || onClose()}>
@@ -35,7 +42,7 @@ export function Dialog({ title, onClose, action, mutation, buttons, isWide, chil
             {children}
             <ErrorNotice error={mutation?.error ?? null} isWrite />
             <div className="row end">
-              <Button disabled={isPending} onClick={onClose}>
+              <Button disabled={isPending} onClick={cancel}>
                 {action && !mutation?.isSuccess ? "Cancel" : "Close"}
               </Button>
               {buttons}

@@ -21,7 +21,7 @@ export function ErrorNotice({ error, isWrite }: { error: Error | null; isWrite?:
   if (!error) return null;
   return (
     <Notice tone="danger">
-      {toSentences(error.message)}
+      {toSentences(inPlainWords(error.message))}
       {isWrite && isTransient(error) && " The change may have been applied anyway."}
     </Notice>
   );

@@ -17,10 +17,10 @@ export function Pager<Start>({ starts, next, onChange, isOldestFirst, children }
       <span className="muted" role="status">
         Page {starts.length + 1} {children}
       </span>
-      <Button disabled={starts.length === 0} onClick={() => onChange(starts.slice(0, -1))}>
+      <Button isRepeatable disabled={starts.length === 0} onClick={() => onChange(starts.slice(0, -1))}>
         {isOldestFirst ? "Older" : "Newer"}
       </Button>
-      <Button disabled={!next} onClick={() => next && onChange([...starts, next])}>
+      <Button isRepeatable disabled={!next} onClick={() => next && onChange([...starts, next])}>
         {isOldestFirst ? "Newer" : "Older"}
       </Button>
     </div>

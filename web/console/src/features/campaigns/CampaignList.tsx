@@ -16,7 +16,7 @@ import { type Column, numberColumn } from "@/ui/Table";
 import { CampaignScore } from "./CampaignScore";
 import { describeSchedule, isBlockedForVisitorsOnly, nameOf, StatusBadge, statusOf } from "./CampaignStatus";
 
-const TABS = ["all", "running", "scheduled", "paused", "draft", "ended", "archived", "deleted"] as const;
+const TABS = ["current", "running", "scheduled", "paused", "draft", "ended", "archived", "deleted", "all"] as const;
 type Tab = (typeof TABS)[number];
 
 function summarize(campaign: Campaign): string {
@@ -34,8 +34,16 @@ function matchesSearch(campaign: Campaign, search: string): boolean {
 }
 
 function isInTab(campaign: Campaign, tab: Tab): boolean {
-  return tab === "all" ? !campaign.deleted_at : statusOf(campaign) === tab;
+  if (tab === "current") return !campaign.deleted_at;
+  return tab === "all" || statusOf(campaign) === tab;
 }
+
+const hasArchived = (tab: Tab): boolean => tab === "archived" || tab === "all";
+
+/** The lists load separately, so a campaign that was just archived can be in both. */
+const withArchived = (campaigns: Campaign[], archived: Campaign[]): Campaign[] => [
+  ...new Map([...campaigns, ...archived].map((campaign) => [campaign.id, campaign])).values(),
+];
 
 function ResponseRate({ campaign }: { campaign: Campaign }): ReactNode {
   const rate = responseRate(campaign);
@@ -79,13 +87,13 @@ const COLUMNS: Column<Campaign>[] = [
 /** Lists `campaigns`, which are not archived. Archived campaigns load only when they are needed. */
 export function CampaignList({ campaigns }: { campaigns: Campaign[] }): ReactNode {
   const [params, setParams] = useSearchParams();
-  const status = TABS.find((tab) => tab === params.get("status")) ?? "all";
+  const status = TABS.find((tab) => tab === params.get("status")) ?? "current";
   const search = params.get("search") ?? "";
-  const needsArchived = status === "archived" || search !== "" || campaigns.length === 0;
+  const needsArchived = hasArchived(status) || search !== "" || campaigns.length === 0;
   const archived = useQuery({ ...archivedCampaignsQuery, enabled: needsArchived });
   function rowsOf(tab: Tab): Campaign[] | undefined {
-    if (tab === "archived" && !needsArchived) return undefined;
-    const rows = tab === "archived" ? archived.data?.campaigns : campaigns;
+    const archivedRows = needsArchived ? archived.data?.campaigns : undefined;
+    const rows = hasArchived(tab) ? archivedRows && withArchived(campaigns, archivedRows) : campaigns;
     return rows?.filter((row) => isInTab(row, tab) && (!search || matchesSearch(row, search)));
   }
   const table = (
@@ -120,7 +128,7 @@ export function CampaignList({ campaigns }: { campaigns: Campaign[] }): ReactNod
           onChange={(text) => setParams({ status, search: text }, { replace: true })}
         />
       </div>
-      <div className="card">{status === "archived" ? <Loaded query={archived}>{() => table}</Loaded> : table}</div>
+      <div className="card">{hasArchived(status) ? <Loaded query={archived}>{() => table}</Loaded> : table}</div>
     </>
   );
 }

@@ -3,6 +3,7 @@ import { ContentStep } from "@/features/content/ContentStep";
 import { type ContentForm, parseContent, toContentForm } from "@/features/content/form";
 import { contentOf } from "@/features/experiments/form";
 import { Checkbox, Segmented } from "@/ui/Field";
+import { Notice } from "@/ui/Notice";
 import { OptionalCard } from "@/ui/Optional";
 import type { EditorState } from "./useEditor";
 import { optionsOf, REMEMBER_MAX, type UserDataForm } from "./userData";
@@ -14,6 +15,8 @@ export function ContentPanel({ editor }: { editor: EditorState }): ReactNode {
   const { content, experiment } = editor.work.form;
   const { variants } = experiment;
   const variant = variants[steps.variant];
+  const shipped = variants.find(({ id }) => id === editor.campaign?.winner);
+  const shippedContent = shipped?.shows === "own" ? shipped : undefined;
   const tabs = variants.flatMap(({ id, shows }, index) =>
     shows === "own" ? [[String(index), `Variant ${id}`] as const] : [],
   );
@@ -33,6 +36,15 @@ export function ContentPanel({ editor }: { editor: EditorState }): ReactNode {
             value={String(steps.variant)}
             onChange={(index) => steps.selectVariant(Number(index))}
           />
+          {shipped && variant === shippedContent && (
+            <Notice>Variant {shipped.id} was shipped, so new users get this content.</Notice>
+          )}
+          {shipped && variant !== shippedContent && (
+            <Notice tone="warning">
+              Variant {shipped.id} was shipped. To change the wording that new users get, edit{" "}
+              {shippedContent ? "that variant" : "the main content"}.
+            </Notice>
+          )}
           {typeof content !== "string" && (
             <p className="muted small">
               A variant follows the main content, except for the fields that you change in it. Add or remove steps,

@@ -1,8 +1,9 @@
 // Combines two concurrent edits of a campaign, setting by setting.
 
 import type { Definition } from "@/api/types";
-import { fieldLabel } from "@/features/history/labels";
+import { fieldLabel, pathLabel } from "@/features/history/labels";
 import { isSameJson } from "@/lib/json";
+import { mergeValues } from "./mergeContent";
 
 export interface Edit {
   before: Definition;
@@ -19,8 +20,9 @@ export interface Merge {
 }
 
 const NESTED = "engagement.";
-/** These fields depend on the payload's steps, IDs and placeholders, so together they are one setting. */
+/** These fields depend on the payload's steps, IDs and placeholders, so they are merged together with it. */
 const CONTENT = ["engagement.payload", "engagement.steps", "engagement.settle_on", "remember", "personalize"];
+const STEP_LISTS = /^engagement\.payload(\.(questions|stops|items|buttons))?$/;
 /** Combining these from two edits could give a campaign that nothing opens. */
 const OPENING = ["automatic", "on_request"];
 const NOT_SETTINGS = ["draft", "again", "warnings"];
@@ -58,14 +60,34 @@ export function mergeEdits(mine: Edit, theirs: Edit): Merge {
   const different = changedSettings({ before: mine.after, after: theirs.after });
   const changedByThem = [...changedSettings(theirs)].filter((setting) => different.has(setting));
   const isMine = ([path]: [string, unknown]): boolean => changedByMe.has(settingOf(path));
-  return {
-    definition: unflatten([
-      ...[...flatten(theirs.after)].filter((field) => !isMine(field)),
-      ...[...flatten(mine.after)].filter(isMine),
-    ]),
-    conflicts: changedByThem
-      .filter((setting) => changedByMe.has(setting))
-      .map((setting) => fieldLabel(setting.replace(NESTED, ""))),
-    keepsTheirs: changedByThem.some((setting) => !changedByMe.has(setting)),
-  };
+  const fields = new Map([
+    ...[...flatten(theirs.after)].filter((field) => !isMine(field)),
+    ...[...flatten(mine.after)].filter(isMine),
+  ]);
+  const changedByBoth = changedByThem.filter((setting) => changedByMe.has(setting));
+  const conflicts = changedByBoth
+    .filter((setting) => setting !== "content")
+    .map((setting) => fieldLabel(setting.replace(NESTED, "")));
+  if (changedByBoth.includes("content")) {
+    const paths = hasVariantContent ? [...CONTENT, "variants"] : CONTENT;
+    conflicts.push(...mergeContent(paths, mine, theirs, fields));
+  }
+  const definition = unflatten([...fields].filter(([, value]) => value !== undefined));
+  const taken = changedSettings({ before: mine.after, after: definition });
+  return { definition, conflicts, keepsTheirs: changedByThem.some((setting) => taken.has(setting)) };
+}
+
+/** Merges the content's `paths` into `fields`, and returns the labels of the conflicts. */
+function mergeContent(paths: string[], mine: Edit, theirs: Edit, fields: Map<string, unknown>): string[] {
+  const before = flatten(theirs.before);
+  const myFields = flatten(mine.after);
+  const theirFields = flatten(theirs.after);
+  const conflicts: string[] = [];
+  for (const path of paths) {
+    const versions = { before: before.get(path), mine: myFields.get(path), theirs: theirFields.get(path) };
+    // The number of steps and the way of settling belong to the list of steps that won.
+    const followsMySteps = conflicts.some((conflict) => STEP_LISTS.test(conflict)) && path.startsWith(NESTED);
+    fields.set(path, followsMySteps ? versions.mine : mergeValues(path, versions, conflicts));
+  }
+  return conflicts.map((path) => (path === "engagement.payload" ? "Content" : pathLabel(path)));
 }

@@ -74,12 +74,12 @@ const isError = (problem: Problem): boolean => !problem.isWarning;
 export function useEditor(initial: OpenWork): EditorState {
   const store = useWork(initial);
   const { form, saved, attempt } = store.work;
-  const steps = useSteps(form.experiment.variants);
   const list = useQuery({ ...allCampaignsQuery, enabled: !saved });
   const takenIds = list.data?.campaigns.map((campaign) => campaign.id) ?? [];
   const id = saved?.campaign.id ?? attempt?.id ?? form.id?.trim() ?? deriveId(form.name, takenIds);
   const status = useQuery({ ...campaignQuery(saved ? id : ""), enabled: saved !== null, refetchInterval: REFRESH_MS });
   const campaign = (status.isFetchedAfterMount && status.data) || saved?.campaign;
+  const steps = useSteps(form.experiment.variants, campaign?.winner);
   const isLocked = (campaign?.totals.offered ?? 0) > 0;
 
   const { definition, published, formProblems } = useMemo(

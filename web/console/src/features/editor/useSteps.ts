@@ -26,10 +26,12 @@ export interface Steps {
   attach: (problem: Problem) => Problem;
 }
 
-export function useSteps(variants: VariantForm[]): Steps {
+/** `winner` is the ID of the shipped variant. Users get its content, so the editor starts there. */
+export function useSteps(variants: VariantForm[], winner: string | null | undefined): Steps {
   const [params, setParams] = useSearchParams();
   const current = STEPS.find((step) => step === params.get("step")) ?? "content";
-  const [selected, selectVariant] = useState(-1);
+  const shipped = variants.findIndex(({ id }) => id === winner);
+  const [selected = shipped, selectVariant] = useState<number>();
   const variant = variants[selected]?.shows === "own" ? selected : -1;
   const panel = useRef<HTMLDivElement>(null);
   const [target, setTarget] = useState<{ path: string }>();
@@ -46,7 +48,7 @@ export function useSteps(variants: VariantForm[]): Steps {
     linkTo,
     open(step, path = "") {
       setParams(linkTo(step), { replace: step === current });
-      selectVariant(splitVariantPath(path).variant);
+      selectVariant(path ? splitVariantPath(path).variant : undefined);
       setTarget({ path });
     },
     attach(problem) {

@@ -42,22 +42,32 @@ export function ShipWinnerButton(props: Props): ReactNode {
 function WinnerDialog({ onClose, ...props }: Props & { onClose: () => void }): ReactNode {
   const { campaign, experiment } = props;
   const candidates = candidatesOf(props);
-  const [winner, setWinner] = useState(candidates[0]?.id ?? "");
+  function isProven(candidate: string): boolean {
+    const others = experiment.variants.filter(({ id }) => id !== candidate);
+    if (candidate === experiment.baseline) return others.every(({ verdict }) => verdict === "worse");
+    return candidates.some(({ id, verdict }) => id === candidate && verdict === "better");
+  }
+  // Shipping is permanent, so a default needs evidence.
+  const obvious = candidates.length === 1 ? candidates[0] : candidates.find(({ id }) => isProven(id));
+  const [winner, setWinner] = useState(obvious?.id ?? "");
   const ship = useMutation({
     mutationFn: () => api.PATCH("/v1/campaigns/{id}", { params: { path: { id: campaign.id } }, body: { winner } }),
     onSuccess: () => refreshCampaigns().then(onClose),
   });
-  const others = experiment.variants.filter(({ id }) => id !== winner);
-  const isProven =
-    winner === experiment.baseline
-      ? others.every(({ verdict }) => verdict === "worse")
-      : candidates.some(({ id, verdict }) => id === winner && verdict === "better");
   const options = candidates.map(({ id }) => [id, id] as const);
-  const action = { label: `Ship variant ${winner}`, run: ship.mutate, isDangerous: true };
+  const label = winner ? `Ship variant ${winner}` : "Ship variant";
+  const action = { label, run: ship.mutate, isDangerous: true, isDisabled: !winner };
   return (
     <Dialog title="Ship a winner?" onClose={onClose} mutation={ship} action={action}>
-      <Select label="Winner" value={winner} options={options} onChange={setWinner} />
-      {!isProven && <Notice tone="warning">The results do not show that this variant converts better.</Notice>}
+      <Select
+        label="Winner"
+        value={winner}
+        options={winner ? options : [["", "Choose a variant"], ...options]}
+        onChange={setWinner}
+      />
+      {winner && !isProven(winner) && (
+        <Notice tone="warning">The results do not show that this variant converts better.</Notice>
+      )}
       <p>
         Everyone who has not seen the campaign gets this variant, including any control group. The results no longer
         change. <strong>This is permanent.</strong>

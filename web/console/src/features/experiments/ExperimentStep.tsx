@@ -126,7 +126,7 @@ function VariantsCard({
         {variants.map(row)}
         {!isLocked && (
           <div className="row">
-            <Button disabled={isFull} onClick={() => replace(addVariant(variants, "own"))}>
+            <Button isRepeatable disabled={isFull} onClick={() => replace(addVariant(variants, "own"))}>
               <Plus /> Add variant
             </Button>
             <Button disabled={isFull || hasControl} onClick={() => replace(addVariant(variants, "nothing"))}>

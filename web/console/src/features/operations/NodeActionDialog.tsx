@@ -42,6 +42,15 @@ export function NodeActionDialog({ action, status, onStarted, onClose }: NodeAct
       onStarted(change);
     },
   });
+  if (!isRemoval && isLastStorageNode(node, status)) {
+    return (
+      <Dialog title={`${node.name} cannot be drained`} onClose={onClose}>
+        <p>
+          No other node can lead its shards. Add a node with <code>engage join</code> first.
+        </p>
+      </Dialog>
+    );
+  }
   const isDisabled = check.isLoading || (isRemoval && typedName.trim() !== node.name);
   return (
     <Dialog
@@ -63,6 +72,11 @@ function send({ verb, node }: NodeAction, query: { dry_run?: true }): Promise<{ 
   return verb === "Drain"
     ? api.POST("/v1/cluster/nodes/{name}/drain", { params })
     : api.DELETE("/v1/cluster/nodes/{name}", { params });
+}
+
+function isLastStorageNode({ name, edge }: NodeStatus, { nodes }: ClusterStatus): boolean {
+  const canLead = (node: NodeStatus): boolean => !node.edge && node.state !== "draining" && node.state !== "leaving";
+  return !edge && !nodes.some((node) => node.name !== name && canLead(node));
 }
 
 function describeDrain({ edge, leaders, connections }: NodeStatus): string {

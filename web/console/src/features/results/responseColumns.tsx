@@ -1,9 +1,10 @@
 import type { ReactNode } from "react";
 import { UserLink } from "@/features/users/UserLink";
-import { formatDateTime, humanize, NONE } from "@/lib/format";
+import { humanize, NONE } from "@/lib/format";
 import { isObject } from "@/lib/json";
 import { Badge } from "@/ui/Notice";
 import type { Column } from "@/ui/Table";
+import { formatUtcDateTime } from "./filters/dates";
 import { AnswerList } from "./AnswerList";
 import { Highlighted } from "./comments/Highlighted";
 import type { Topic } from "./comments/topics";
@@ -92,7 +93,7 @@ function Respondent({ line: { user, at, state, step, late, duplicate } }: { line
       <span className="screen-only">
         <UserLink user={user} />
       </span>
-      <div className="muted small nowrap">{formatDateTime(at)}</div>
+      <div className="muted small nowrap">{formatUtcDateTime(at)}</div>
       {state !== "completed" && <Badge>{progress}</Badge>} {late && <Badge>Late</Badge>}{" "}
       {duplicate && <Badge>Duplicate, not counted</Badge>}
     </div>

@@ -6,8 +6,8 @@ import type { Settings } from "@/api/settings";
 import { ThemeFields } from "@/features/content/appearance/AppearanceCard";
 import { Preview } from "@/features/content/Preview";
 import { bindFields, CheckedField, DurationField } from "@/features/targeting/inputs";
+import { useKeptForm } from "@/features/unsaved/useKeptForm";
 import { formatList } from "@/lib/format";
-import { useConfirmUnload } from "@/lib/unload";
 import { Button } from "@/ui/Button";
 import { Checkbox, ProblemsContext } from "@/ui/Field";
 import { ErrorNotice, Notice, Warnings } from "@/ui/Notice";
@@ -32,25 +32,35 @@ const SAMPLE = {
   thanks: "Thank you!",
 };
 
+interface Edit {
+  /** The stored settings that the form started from. */
+  base: SettingsForm;
+  form: SettingsForm;
+}
+
+const hasErrors = (form: SettingsForm): boolean => applySettings(form).problems.some(({ isWarning }) => !isWarning);
+const isChanged = ({ base, form }: Edit): boolean => hasErrors(form) || changedNames(base, form).length > 0;
+
 export function SettingsEditor({ initial }: { initial: Settings }): ReactNode {
-  const [base, setBase] = useState(() => toSettingsForm(initial));
-  const [form, setForm] = useState(base);
+  const open = (kept?: Edit): Edit => kept ?? { base: toSettingsForm(initial), form: toSettingsForm(initial) };
+  const { form: edit, setForm: setEdit, notice } = useKeptForm("settings", open, isChanged);
+  const { base, form } = edit;
+  const setForm = (changed: SettingsForm): void => setEdit({ base, form: changed });
   const [periodToConfirm, setPeriodToConfirm] = useState<string | null>(null);
   const saving = useMutation({
     mutationFn: (sent: SettingsForm) => saveSettings(base, sent),
     onSuccess: ({ stored, conflicts }, sent) => {
-      setBase(toSettingsForm(stored));
-      setForm((newest) => rebase(conflicts.length > 0 ? base : sent, newest, stored));
+      const from = conflicts.length > 0 ? base : sent;
+      setEdit((newest) => ({ base: toSettingsForm(stored), form: rebase(from, newest.form, stored) }));
     },
   });
   const { problems } = applySettings(form);
-  const isInvalid = problems.some(({ isWarning }) => !isWarning);
-  const hasChanges = isInvalid || changedNames(base, form).length > 0;
+  const isInvalid = hasErrors(form);
+  const hasChanges = isChanged(edit);
   const conflict = hasChanges && saving.data?.conflicts.length ? saving.data : null;
   const canSave = hasChanges && !isInvalid && !saving.isPending;
   const bind = bindFields(form, setForm);
   const setTheme = bind("theme").onChange;
-  useConfirmUnload(hasChanges);
 
   function submit(event: SyntheticEvent): void {
     event.preventDefault();
@@ -75,6 +85,7 @@ export function SettingsEditor({ initial }: { initial: Settings }): ReactNode {
   return (
     <div className="editor-layout">
       <form className="stack" noValidate onSubmit={submit}>
+        {notice}
         <ProblemsContext value={problems}>
           <CapCard {...bind("cap")} />
           <Card

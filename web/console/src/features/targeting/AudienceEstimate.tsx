@@ -23,6 +23,15 @@ export function AudienceEstimate({ definition: { audience, percent } }: { defini
   return <Estimate request={JSON.stringify({ audience, percent })} />;
 }
 
+/** The node warns in these words if the audience may test a token's tags. */
+const TAGS_UNKNOWN = "known only while a user is connected";
+
+function describeSize({ exact, users, known, warnings }: Schemas["AudienceEstimate"]): string {
+  const size = `${formatNumber(users)} of ${plural(known, "known user")}`;
+  if (warnings?.some((warning) => warning.includes(TAGS_UNKNOWN))) return `Unknown until users connect: ${size} so far`;
+  return exact ? size : `About ${size}`;
+}
+
 function Estimate({ request }: { request: string }): ReactNode {
   const [debounced] = useDebounce(request, TYPING_PAUSE_MS);
   const { data, error, isPlaceholderData } = useQuery({
@@ -35,8 +44,7 @@ function Estimate({ request }: { request: string }): ReactNode {
   });
   if (error) return <ErrorNotice error={error} />;
   const isCurrent = data && debounced === request && !isPlaceholderData;
-  const size =
-    isCurrent && `${data.exact ? "" : "About "}${formatNumber(data.users)} of ${plural(data.known, "known user")}`;
+  const size = isCurrent && describeSize(data);
   return (
     <>
       <Notice>

@@ -1,6 +1,7 @@
 import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { api, bodyOf } from "@/api/client";
+import { queryClient } from "@/api/queryClient";
 import { saveFile } from "@/lib/files";
 import { Button } from "@/ui/Button";
 import { Dialog } from "@/ui/Dialog";
@@ -29,6 +30,12 @@ async function eraseUser(user: string): Promise<string[]> {
   return warning ? [warning.replace(/(%[89A-F][0-9A-F])+/g, decode)] : [];
 }
 
+/** Any page that the console has shown may have the user's data. */
+function dropErasedData(): Promise<void> {
+  queryClient.removeQueries({ type: "inactive" });
+  return refreshUsers();
+}
+
 export function ExportButton({ user }: { user: string }): ReactNode {
   const download = useMutation({ mutationFn: exportUser });
   return (
@@ -43,7 +50,7 @@ export function ExportButton({ user }: { user: string }): ReactNode {
 
 export function EraseDialog({ user, mergedInto, onClose }: EraseProps): ReactNode {
   const [typedId, setTypedId] = useState("");
-  const erase = useMutation({ mutationFn: () => eraseUser(user), onSuccess: refreshUsers });
+  const erase = useMutation({ mutationFn: () => eraseUser(user), onSuccess: dropErasedData });
   const action = { label: "Erase user", run: erase.mutate, isDangerous: true, isDisabled: typedId !== user };
   if (erase.isSuccess) {
     return (

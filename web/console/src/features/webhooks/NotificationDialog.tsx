@@ -1,6 +1,7 @@
 import { useMutation } from "@tanstack/react-query";
-import { type ReactNode, useState } from "react";
+import type { ReactNode } from "react";
 import type { Schemas } from "@/api/types";
+import { useKeptFields } from "@/features/unsaved/useKeptForm";
 import { Dialog } from "@/ui/Dialog";
 import { Select, TextField } from "@/ui/Field";
 import { Notice } from "@/ui/Notice";
@@ -19,11 +20,15 @@ interface NotificationDialogProps {
 /** Edits a chat webhook, or creates one for a campaign. */
 export function NotificationDialog({ campaignId, filters, webhook, onClose }: NotificationDialogProps): ReactNode {
   const stored = matchText(webhook);
-  const [name, setName] = useState("");
-  const [format, setFormat] = useState(webhook?.format ?? "slack");
-  const [url, setUrl] = useState(webhook?.url ?? "");
-  const [match, setMatch] = useState(stored);
-  const [partialAfter, setPartialAfter] = useState(partialAfterOf(webhook));
+  const initial = {
+    name: "",
+    format: webhook?.format ?? "slack",
+    url: webhook?.url ?? "",
+    match: stored,
+    partialAfter: partialAfterOf(webhook),
+  };
+  const { form, bind, notice, forget } = useKeptFields(`notification ${campaignId} ${webhook?.name ?? ""}`, initial);
+  const { name, format, url, match, partialAfter } = form;
   const postsUnfinished = !webhook?.outcomes.length;
   const save = useMutation({
     mutationFn: () => {
@@ -32,38 +37,36 @@ export function NotificationDialog({ campaignId, filters, webhook, onClose }: No
       const { campaigns, batch, outcomes } = webhook;
       return putWebhook(webhook.name, { ...body, campaigns, batch, outcomes: outcomes as Schemas["Outcome"][] });
     },
-    onSuccess: () => refreshWebhooks().then(onClose),
+    onSuccess: async () => {
+      await refreshWebhooks();
+      forget();
+      onClose();
+    },
     gcTime: 0,
   });
   return (
     <Dialog
       title={webhook ? `Edit ${webhook.name}` : "Add notification"}
       onClose={onClose}
+      onCancel={forget}
       mutation={save}
       action={{ label: "Save", run: save.mutate }}
     >
+      {notice}
       {webhook ? (
         webhook.campaigns.length !== 1 && <Notice tone="warning">Other campaigns also use this notification.</Notice>
       ) : (
-        <TextField label="Name" required maxLength={56} placeholder="NPS detractors" value={name} onChange={setName} />
+        <TextField label="Name" required maxLength={56} placeholder="NPS detractors" {...bind("name")} />
       )}
-      <Select label="Service" value={format} onChange={setFormat} options={CHAT_SERVICES} />
-      <TextField
-        label="Webhook URL"
-        hint={urlHint(format, webhook)}
-        type="url"
-        required
-        value={url}
-        onChange={setUrl}
-      />
+      <Select label="Service" {...bind("format")} options={CHAT_SERVICES} />
+      <TextField label="Webhook URL" hint={urlHint(format, webhook)} type="url" required {...bind("url")} />
       <Select
         label="Send"
         hint="Everyone in the channel sees the user's ID and answers."
-        value={match}
-        onChange={setMatch}
+        {...bind("match")}
         options={filters.has(stored) ? [...filters] : [...filters, [stored, "Custom condition"]]}
       />
-      {postsUnfinished && <PartialAfterField value={partialAfter} onChange={setPartialAfter} />}
+      {postsUnfinished && <PartialAfterField {...bind("partialAfter")} />}
     </Dialog>
   );
 }

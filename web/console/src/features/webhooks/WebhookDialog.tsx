@@ -1,7 +1,8 @@
 import { useMutation } from "@tanstack/react-query";
-import { type ReactNode, useState } from "react";
+import type { ReactNode } from "react";
 import type { Schemas } from "@/api/types";
 import { OUTCOME_LABELS } from "@/features/outcomes/labels";
+import { useKeptFields } from "@/features/unsaved/useKeptForm";
 import { humanize } from "@/lib/format";
 import { Dialog } from "@/ui/Dialog";
 import { Checkbox, Select, TextArea, TextField } from "@/ui/Field";
@@ -18,14 +19,18 @@ export const outcomeLabel = (type: string): string => OUTCOME_LABELS[type as Out
 
 /** Edits `webhook`, or creates one. */
 export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose: () => void }): ReactNode {
-  const [name, setName] = useState("");
-  const [url, setUrl] = useState(webhook?.url ?? "");
-  const [format, setFormat] = useState<ChatFormat | "">(webhook?.format ?? "");
-  const [match, setMatch] = useState(matchText(webhook));
-  const [outcomes, setOutcomes] = useState(webhook?.outcomes ?? []);
-  const [ids, setIds] = useState(webhook?.campaigns.join("\n") ?? "");
-  const [batch, setBatch] = useState(String(webhook?.batch ?? 100));
-  const [partialAfter, setPartialAfter] = useState(partialAfterOf(webhook));
+  const initial = {
+    name: "",
+    url: webhook?.url ?? "",
+    format: (webhook?.format ?? "") as ChatFormat | "",
+    match: matchText(webhook),
+    outcomes: webhook?.outcomes ?? [],
+    ids: webhook?.campaigns.join("\n") ?? "",
+    batch: String(webhook?.batch ?? 100),
+    partialAfter: partialAfterOf(webhook),
+  };
+  const { form, bind, notice, forget } = useKeptFields(`webhook ${webhook?.name ?? ""}`, initial);
+  const { name, url, format, match, outcomes, ids, batch, partialAfter } = form;
   const postsUnfinished = format !== "" && outcomes.length === 0;
   const save = useMutation({
     mutationFn: () => {
@@ -45,6 +50,7 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
     },
     onSuccess: async ({ secret }) => {
       await refreshWebhooks();
+      forget();
       if (!secret) onClose();
     },
     gcTime: 0,
@@ -60,28 +66,24 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
     <Dialog
       title={webhook ? `Edit ${webhook.name}` : "New webhook"}
       onClose={onClose}
+      onCancel={forget}
       mutation={save}
       action={{ label: webhook ? "Save" : "Create", run: save.mutate }}
     >
+      {notice}
       {webhook ? (
         <p>The webhook keeps {!format && !webhook.format && "its secret and "}its position in the outcome feed.</p>
       ) : (
-        <TextField label="Name" required maxLength={56} placeholder="warehouse" value={name} onChange={setName} />
+        <TextField label="Name" required maxLength={56} placeholder="warehouse" {...bind("name")} />
       )}
-      <Select<ChatFormat | "">
-        label="Format"
-        value={format}
-        onChange={setFormat}
-        options={{ "": "Signed JSON", ...CHAT_SERVICES }}
-      />
+      <Select<ChatFormat | ""> label="Format" {...bind("format")} options={{ "": "Signed JSON", ...CHAT_SERVICES }} />
       <TextField
         label="URL"
         hint={urlHint(format, webhook)}
         type="url"
         required
         placeholder="https://"
-        value={url}
-        onChange={setUrl}
+        {...bind("url")}
       />
       <fieldset>
         <legend>Outcomes</legend>
@@ -91,21 +93,22 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
               key={type}
               label={outcomeLabel(type)}
               value={outcomes.includes(type)}
-              onChange={(isOn) => setOutcomes(isOn ? [...outcomes, type] : outcomes.filter((other) => other !== type))}
+              onChange={(isOn) =>
+                bind("outcomes").onChange(isOn ? [...outcomes, type] : outcomes.filter((other) => other !== type))
+              }
             />
           ))}
         </div>
         <p className="muted small">Select none to send {format ? "responses" : "all"}.</p>
       </fieldset>
-      {postsUnfinished && <PartialAfterField value={partialAfter} onChange={setPartialAfter} />}
-      <TextArea label="Campaign or message IDs" hint="One per line. Empty means all." value={ids} onChange={setIds} />
+      {postsUnfinished && <PartialAfterField {...bind("partialAfter")} />}
+      <TextArea label="Campaign or message IDs" hint="One per line. Empty means all." {...bind("ids")} />
       <details onInvalidCapture={(event) => event.currentTarget.setAttribute("open", "")}>
         <summary>Advanced</summary>
         <TextArea
           label="Answer condition"
           hint={'Optional. For example: {"answer.nps": {"$lte": 6}}'}
-          value={match}
-          onChange={setMatch}
+          {...bind("match")}
         />
         <TextField
           label="Batch size"
@@ -114,8 +117,7 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
           required
           min={1}
           max={1000}
-          value={batch}
-          onChange={setBatch}
+          {...bind("batch")}
         />
       </details>
     </Dialog>

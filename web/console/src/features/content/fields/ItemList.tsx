@@ -101,7 +101,7 @@ export function ItemList<T>(props: ItemListProps<T>): ReactNode {
       {!isLocked && items.length < max && (
         <div className="row">
           {Object.entries(add).map(([label, create]) => (
-            <Button key={label} onClick={() => insert({ item: create() })}>
+            <Button key={label} isRepeatable onClick={() => insert({ item: create() })}>
               <Plus /> <span className="visually-hidden">Add</span> {label}
             </Button>
           ))}

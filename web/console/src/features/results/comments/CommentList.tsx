@@ -1,8 +1,9 @@
 import { type ReactNode, useState } from "react";
 import { UserLink } from "@/features/users/UserLink";
-import { formatDate, plural } from "@/lib/format";
+import { plural } from "@/lib/format";
 import { Button } from "@/ui/Button";
 import { Loaded } from "@/ui/Page";
+import { formatUtcDate } from "../filters/dates";
 import { type Filter, narrow } from "../filters/filter";
 import { ResponsesLink } from "../filters/ResponsesLink";
 import { type ResponseLine, useResponses, useSummary } from "../queries";
@@ -102,7 +103,7 @@ function Comment({ line, data, fields, search }: CommentListProps & { line: Resp
         <span className="screen-only">
           <UserLink user={line.user} />
         </span>
-        {formatDate(line.at)}
+        {formatUtcDate(line.at)}
       </div>
     </li>
   );

@@ -3,7 +3,9 @@ import { Plus, Trash2 } from "lucide-react";
 import { type ReactNode, useRef, useState } from "react";
 import { hasStatus } from "@/api/errors";
 import { queryClient } from "@/api/queryClient";
+import { useKeptForm } from "@/features/unsaved/useKeptForm";
 import { humanize } from "@/lib/format";
+import { isSameJson } from "@/lib/json";
 import { Button, IconButton } from "@/ui/Button";
 import { Dialog } from "@/ui/Dialog";
 import { Checkbox, ProblemsContext, TextArea, TextField } from "@/ui/Field";
@@ -20,24 +22,41 @@ interface TopicsDialogProps {
 
 const newRow = (keyword: string): TopicRow => rowOf({ name: humanize(keyword), keywords: [keyword], match: "words" });
 
+interface Edit {
+  /** The stored topics that the rows started from. */
+  base: StoredTopics;
+  rows: TopicRow[];
+}
+
+function isChanged({ base, rows }: Edit): boolean {
+  const unchanged = base.topics.map((topic) => topicOf(rowOf(topic, topic)));
+  return !isSameJson(rows.filter(isFilled).map(topicOf), unchanged);
+}
+
 export function TopicsDialog({ stored, keyword, onClose }: TopicsDialogProps): ReactNode {
-  const [base, setBase] = useState(stored);
-  const [rows, setRows] = useState(() => {
-    const existing = stored.topics.map((topic) => rowOf(topic, topic));
-    return keyword || existing.length === 0 ? [...existing, newRow(keyword)] : existing;
-  });
+  function open(kept: Edit = { base: stored, rows: stored.topics.map((topic) => rowOf(topic, topic)) }): Edit {
+    const needsRow = keyword
+      ? kept.rows.every((row) => row.stored || row.keywords !== keyword)
+      : kept.rows.length === 0;
+    return needsRow ? { ...kept, rows: [...kept.rows, newRow(keyword)] } : kept;
+  }
+  const { form, setForm, notice, forget } = useKeptForm("topics", open, isChanged);
+  const { base, rows } = form;
+  const setRows = (changed: TopicRow[]): void => setForm({ base, rows: changed });
   const [showsProblems, setShowsProblems] = useState(false);
   const addButton = useRef<HTMLButtonElement>(null);
   const filled = rows.filter(isFilled);
   const problems = checkRows(filled);
   const saving = useMutation({
     mutationFn: () => saveTopics({ topics: filled.map(topicOf), etag: base.etag }),
-    onSuccess: onClose,
+    onSuccess: () => {
+      forget();
+      onClose();
+    },
     onError: async (error) => {
       const latest = hasStatus(error, 412) && (await queryClient.fetchQuery(topicsQuery).catch(() => null));
       if (!latest) return;
-      setRows((current) => mergeRows(current, base.topics, latest.topics));
-      setBase(latest);
+      setForm((current) => ({ base: latest, rows: mergeRows(current.rows, base.topics, latest.topics) }));
     },
   });
   const hasConflict = hasStatus(saving.error, 412);
@@ -58,9 +77,11 @@ export function TopicsDialog({ stored, keyword, onClose }: TopicsDialogProps): R
       title="Topics"
       isWide
       onClose={onClose}
+      onCancel={forget}
       mutation={{ isPending: saving.isPending, error: hasConflict ? null : saving.error }}
       action={{ label: "Save topics", run: save, isDisabled: filled.length > TOPICS_MAX }}
     >
+      {notice}
       <p className="muted">
         Topics apply to all of your team's surveys, including past responses. Separate keywords with commas. A keyword
         matches the start of a word, so “pric” finds “price” and “Pricing”. A keyword of up to three letters, such as
@@ -93,7 +114,12 @@ export function TopicsDialog({ stored, keyword, onClose }: TopicsDialogProps): R
         ))}
       </ProblemsContext>
       <div className="row">
-        <Button ref={addButton} disabled={rows.length >= TOPICS_MAX} onClick={() => setRows([...rows, newRow("")])}>
+        <Button
+          isRepeatable
+          ref={addButton}
+          disabled={rows.length >= TOPICS_MAX}
+          onClick={() => setRows([...rows, newRow("")])}
+        >
           <Plus /> Add topic
         </Button>
         {rows.length >= TOPICS_MAX && (

@@ -98,6 +98,7 @@ export function RuleBuilder({ label, hint, path, value: form, onChange, ...optio
       <div className="row">
         {json === undefined && (
           <Button
+            isRepeatable
             ref={addButton}
             disabled={rules.length >= RULES_MAX}
             onClick={() => add(newRule(isTags ? "is one of" : "is"))}
@@ -106,7 +107,7 @@ export function RuleBuilder({ label, hint, path, value: form, onChange, ...optio
           </Button>
         )}
         {json === undefined && options.subject === "Attribute" && (
-          <Button disabled={rules.length >= RULES_MAX} onClick={() => add(followUpRule(NEW_FOLLOW_UP))}>
+          <Button isRepeatable disabled={rules.length >= RULES_MAX} onClick={() => add(followUpRule(NEW_FOLLOW_UP))}>
             <Plus /> Add campaign rule
           </Button>
         )}

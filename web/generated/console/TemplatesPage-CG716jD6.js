@@ -1,1 +1,0 @@
-import{TemplateGallery as e}from"./TemplateGallery-BMG8oo2A.js";import{Vr as t,kt as n}from"./index-BqIZkQKL.js";var r=t();function i(){return r.jsx(n,{title:`New campaign`,description:`Choose a template. You can change everything before you launch it.`,children:r.jsx(e,{})})}export{i as default};

@@ -1,1 +1,0 @@
-import{Xn as e,Yn as t,_r as n}from"./index-BqIZkQKL.js";var r=n({queryKey:[`attributes`],queryFn:({signal:n})=>e(t.GET(`/v1/attributes`,{signal:n})),staleTime:6e4});export{r as t};

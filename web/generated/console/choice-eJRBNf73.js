@@ -1,1 +1,0 @@
-import{$n as e,Qn as t,er as n,f as r}from"./index-BqIZkQKL.js";var i=e=>`${t}record-${e}`,a=({path:e,name:t})=>n(i(e),t);function o(t,n){let a=r(t).filter(e=>e.path===n);return a.find(({name:t})=>t===e(i(n)))??a[0]??null}export{o as n,a as t};
