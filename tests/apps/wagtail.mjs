@@ -24,7 +24,8 @@ export const wagtail = {
   name: "Wagtail",
   start,
   login: "/admin/login/",
-  loaded: "body.ready .sidebar-main-menu",
+  // The menu of pages opens before it has loaded its title and its items.
+  loaded: "body.ready:not(:has(.c-page-explorer :is([href$='/admin/pages/'], .icon-spinner))) .sidebar-main-menu",
   data: "ann|bob|apollo|borealis|calypso|daphne|gemini|helios|icarus",
   scenes: [
     ...["", "images/", "documents/", "account/", "reports/site-history/"].map((path) => ({ ann: `/admin/${path}` })),
