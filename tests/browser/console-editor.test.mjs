@@ -214,7 +214,7 @@ test("concurrent edits, launches and deletions let the user choose", async (t) =
   await collide("Mine", MARKUP, { draft: true, percent: 50 });
   await expectText(region(page, "Their changes"), /colleague.*<img.*50%/);
   await expectText(region(page, "Your changes"), /Title First Mine$/);
-  await expectText(page.getByRole("dialog"), "You both changed “Content”");
+  await expectText(page.getByRole("dialog"), "You both changed “Title”");
   assert.equal(await button(page, "Keep both").count(), 0);
   await checkPage(page, "editor-conflict");
   await button(page, "Cancel").click();
