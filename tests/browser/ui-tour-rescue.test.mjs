@@ -277,7 +277,8 @@ const ROUTER = `${SCRIPT} away.onclick = (click) => { click.preventDefault(); hi
 
 for (const [name, script] of Object.entries({ "a page load": SCRIPT, "a route change": ROUTER })) {
   test(`a click on the target keeps the tour through ${name}, on that page only`, async () => {
-    const page = await open([OPEN_MENU, LINK, LAST], {}, { path: "/start", script });
+    // Every page has the link. Without an address to open, the stop would point at it there too.
+    const page = await open([OPEN_MENU, { ...LINK, href: "start" }, LAST], {}, { path: "/start", script });
     await page.locator("#more").click();
     await ringIsOn(page, "#away");
     await page.locator("#away").click();
