@@ -1,8 +1,8 @@
 //! `engage campaign answers`, `responses` and `summary`: print a campaign's results.
 
-use std::io::Write as _;
+use std::io::{self, IsTerminal as _, Write as _};
 
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
 use clap::Args;
 use serde_json::{Map, Value};
 
@@ -13,6 +13,11 @@ use super::{input, output, value_parsers};
 use crate::client::{Pieces, QuestionSummary, ResponseExport, ResponseSearch, Summary, SummaryGroup, SummaryQuery};
 
 const REMOVED: &str = " (removed)";
+const INTERRUPTED: &str = "the download was interrupted; hint: run the command again";
+const WORKBOOK: &str = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
+/// A workbook is a ZIP file, whose last record has this size and signature.
+const ZIP_END_BYTES: usize = 22;
+const ZIP_END_SIGNATURE: &[u8] = b"PK\x05\x06";
 
 /// The arguments of a command that streams results.
 #[derive(Debug, Args)]
@@ -23,6 +28,9 @@ pub(super) struct Download {
     /// Print CSV instead of JSON lines
     #[arg(long)]
     csv: bool,
+    /// Print an Excel workbook, in which IDs and answers keep their exact text; redirect it to a file
+    #[arg(long, conflicts_with = "csv")]
+    xlsx: bool,
     #[command(flatten)]
     target: Target,
 }
@@ -51,13 +59,13 @@ pub(super) struct Responses {
     #[arg(long, value_name = "TIME", value_parser = input::time(input::DateAs::StartOfDay))]
     changed_since: Option<u64>,
     /// With flags, append the columns late and duplicate to the CSV
-    #[arg(long, value_parser = ["flags"], requires = "csv")]
+    #[arg(long, value_parser = ["flags"], requires = "csv", conflicts_with = "xlsx")]
     columns: Option<String>,
     /// Add each response's topics, or its user's current name or email address; separate several with commas
     #[arg(long, value_name = "FIELDS", value_delimiter = ',', value_parser = ["topics", "name", "email"])]
     include: Vec<String>,
     /// Print JSON lines, which is the default
-    #[arg(long = "json", conflicts_with = "csv")]
+    #[arg(long = "json", conflicts_with_all = ["csv", "xlsx"])]
     _json: bool,
     #[command(flatten)]
     download: Download,
@@ -88,34 +96,63 @@ pub(super) struct Summarize {
 
 impl Download {
     pub(super) async fn answers(&self) -> anyhow::Result<()> {
-        self.print(self.target.api(Permission::Read)?.campaign_answers(&self.id, self.media_type()).await?).await
+        let media_type = self.media_type()?;
+        self.print(self.target.api(Permission::Read)?.campaign_answers(&self.id, media_type).await?).await
     }
 
     pub(super) async fn assignments(&self) -> anyhow::Result<()> {
-        self.print(self.target.api(Permission::Read)?.campaign_assignments(&self.id, self.media_type()).await?).await
+        let media_type = self.media_type()?;
+        self.print(self.target.api(Permission::Read)?.campaign_assignments(&self.id, media_type).await?).await
     }
 
-    fn media_type(&self) -> &'static str {
-        if self.csv { "text/csv" } else { "application/x-ndjson" }
+    fn media_type(&self) -> anyhow::Result<&'static str> {
+        if self.xlsx {
+            ensure!(!io::stdout().is_terminal(), "a workbook cannot be shown in a terminal; hint: add `> results.xlsx`");
+            return Ok(WORKBOOK);
+        }
+        Ok(if self.csv { "text/csv" } else { "application/x-ndjson" })
     }
 
     async fn print(&self, mut body: Pieces) -> anyhow::Result<()> {
         output::warnings(&body.warnings());
-        let (mut out, mut escaper) = (std::io::stdout().lock(), StreamEscaper::default());
-        if self.csv {
-            // Without a byte order mark, Excel misreads non-ASCII characters.
-            out.write_all("\u{feff}".as_bytes())?;
+        if self.xlsx {
+            print_workbook(&mut body).await?
+        } else {
+            self.print_text(&mut body).await?
         }
-        while let Some(chunk) = body.next().await.context("the download was interrupted; hint: run the command again")? {
-            out.write_all(&escaper.push(&chunk))?;
-        }
-        out.write_all(&escaper.finish())?;
-        out.flush()?;
         if let Some(cursor) = body.cursor() {
             output::note(format_args!("there are more responses; for the next page, add --after {}", escape::line(&cursor)));
         }
         Ok(())
     }
+
+    async fn print_text(&self, body: &mut Pieces) -> anyhow::Result<()> {
+        let (mut out, mut escaper) = (io::stdout().lock(), StreamEscaper::default());
+        if self.csv {
+            // Without a byte order mark, Excel misreads non-ASCII characters.
+            out.write_all("\u{feff}".as_bytes())?;
+        }
+        while let Some(chunk) = body.next().await.context(INTERRUPTED)? {
+            out.write_all(&escaper.push(&chunk))?;
+        }
+        out.write_all(&escaper.finish())?;
+        Ok(out.flush()?)
+    }
+}
+
+async fn print_workbook(body: &mut Pieces) -> anyhow::Result<()> {
+    ensure!(body.has_media_type(WORKBOOK), "the node cannot write workbooks; hint: upgrade it, or use --csv");
+    let mut out = io::stdout().lock();
+    let mut end = Vec::new();
+    while let Some(chunk) = body.next().await.context(INTERRUPTED)? {
+        out.write_all(&chunk)?;
+        end.extend_from_slice(&chunk);
+        end.drain(..end.len().saturating_sub(ZIP_END_BYTES));
+    }
+    out.flush()?;
+    // A proxy can turn an aborted response into one that ends normally.
+    ensure!(end.starts_with(ZIP_END_SIGNATURE), INTERRUPTED);
+    Ok(())
 }
 
 impl Responses {
@@ -124,8 +161,9 @@ impl Responses {
         let search = ResponseSearch { range: self.filter.range.range()?, condition, limit: self.limit, after: self.after.clone() };
         let export = ResponseExport { search, changed_since: self.changed_since, columns: self.columns.clone() };
         let include = (!self.include.is_empty()).then(|| self.include.join(","));
+        let media_type = download.media_type()?;
         let api = download.target.api(Permission::Read)?;
-        download.print(api.export_including(&download.id, &export, include.as_deref(), download.media_type()).await?).await
+        download.print(api.export_including(&download.id, &export, include.as_deref(), media_type).await?).await
     }
 }
 

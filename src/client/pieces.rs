@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use reqwest::header::CONTENT_TYPE;
 use reqwest::{RequestBuilder, Response};
 
 use super::api::header_warnings;
@@ -36,6 +37,12 @@ impl Pieces {
     #[must_use]
     pub fn cursor(&self) -> Option<String> {
         self.response.headers().get("engage-cursor").map(|value| String::from_utf8_lossy(value.as_bytes()).into_owned())
+    }
+
+    /// Returns whether the body has this media type. A node sends its default format if it lacks the requested one.
+    #[must_use]
+    pub fn has_media_type(&self, media_type: &str) -> bool {
+        self.response.headers().get(CONTENT_TYPE).is_some_and(|value| value.as_bytes().starts_with(media_type.as_bytes()))
     }
 
     /// Returns the next chunk, or `None` at the end of the body.

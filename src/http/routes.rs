@@ -14,7 +14,7 @@ use crate::protocol::code::Code;
 
 use super::admin::{backup, cluster, formats, metrics, replicas, shed};
 use super::api::{
-    audiences, audit as audit_log, batch, bulk, campaigns, connections, events, key, merge, outcomes, picker, publish, readers,
+    audiences, audit as audit_log, batch, bulk, campaigns, connections, events, key, lists, merge, outcomes, picker, publish, readers,
     sample_token, settings, targeting, topics, user_export, user_search, users, webhooks,
 };
 use super::middleware::audit::{self, Action, AuditRule, Target};
@@ -47,7 +47,8 @@ pub struct ApiRoute {
 }
 
 /// The routes that support `dry_run`.
-const DRY_RUN_ROUTES: [(Method, &str); 5] = [
+const DRY_RUN_ROUTES: [(Method, &str); 6] = [
+    (Method::POST, "/v1/campaigns/{id}/finished"),
     (Method::PUT, "/v1/campaigns/{id}"),
     (Method::POST, "/v1/users/{user}/engagements"),
     (Method::POST, "/v1/engagements"),
@@ -62,12 +63,13 @@ const WRITE_KEY_ROUTE: &str = "/v1/batch";
 const LINKS_ROUTE: &str = "/v1/campaigns/{id}/links";
 
 /// The routes that the audit log records. A handler can replace the action with [`audit::set_action`].
-const AUDITED_ROUTES: [(Method, &str, Action, Target); 28] = [
+const AUDITED_ROUTES: [(Method, &str, Action, Target); 29] = [
     (Method::POST, "/v1/sso/sign-out", Action::Always("sso.sign_out"), Target::SetByHandler),
     (Method::PUT, "/v1/settings", Action::Always("settings.update"), Target::SetByHandler),
     (Method::PUT, "/v1/topics", Action::Always("topics.update"), Target::SetByHandler),
     (Method::DELETE, "/v1/users/{user}", Action::Always("user.erase"), Target::User),
     (Method::GET, "/v1/users/{user}/export", Action::Always("user.export"), Target::User),
+    (Method::POST, "/v1/users/{user}/engagements/{id}/reset", Action::SetByHandler, Target::User),
     (Method::POST, "/v1/users/{user}/picker", Action::Always("picker.start"), Target::User),
     (Method::PUT, "/v1/campaigns/{id}", Action::UnlessDryRun("campaign.update"), Target::Path),
     (Method::PATCH, "/v1/campaigns/{id}", Action::Always("campaign.update"), Target::Path),
@@ -142,7 +144,7 @@ pub static ROUTES: &[ApiRoute] = &[
     ApiRoute {
         path: "/v1/users/{user}/engagements/{id}/reset",
         method: Method::POST,
-        access: PUBLISHERS,
+        access: PUBLISHERS_AND_EDITORS,
         handler: || web::post().to(users::reset),
     },
     ApiRoute { path: "/v1/users", method: Method::GET, access: READERS, handler: || web::get().to(user_search::find) },
@@ -243,6 +245,13 @@ pub static ROUTES: &[ApiRoute] = &[
         handler: || web::post().to(campaigns::finished::mark),
     },
     ApiRoute {
+        path: "/v1/lists/read",
+        method: Method::POST,
+        access: PUBLISHERS_AND_EDITORS,
+        handler: || web::post().to(lists::read).wrap(Compress::default()),
+    },
+    ApiRoute { path: "/v1/lists/known", method: Method::POST, access: PUBLISHERS_AND_EDITORS, handler: || web::post().to(lists::known) },
+    ApiRoute {
         path: "/v1/campaigns/{id}/links",
         method: Method::POST,
         access: PUBLISHERS,
@@ -282,19 +291,19 @@ pub static ROUTES: &[ApiRoute] = &[
         path: "/v1/campaigns/{id}/assignments",
         method: Method::GET,
         access: READERS,
-        handler: || web::get().to(campaigns::assignments::list).wrap(Compress::default()),
+        handler: || web::get().to(campaigns::assignments::list).wrap(Compress::default()).wrap(from_fn(outcomes::without_identity)),
     },
     ApiRoute {
         path: "/v1/campaigns/{id}/answers",
         method: Method::GET,
         access: READERS,
-        handler: || web::get().to(campaigns::answers::answers).wrap(Compress::default()),
+        handler: || web::get().to(campaigns::answers::answers).wrap(Compress::default()).wrap(from_fn(outcomes::without_identity)),
     },
     ApiRoute {
         path: "/v1/campaigns/{id}/responses",
         method: Method::GET,
         access: READERS,
-        handler: || web::get().to(campaigns::responses::list).wrap(Compress::default()),
+        handler: || web::get().to(campaigns::responses::list).wrap(Compress::default()).wrap(from_fn(outcomes::without_identity)),
     },
     ApiRoute {
         path: "/v1/campaigns/{id}/summary",

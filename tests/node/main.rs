@@ -5,6 +5,7 @@
 mod support;
 
 mod nodes;
+mod workbook;
 mod publish;
 mod deliver;
 mod devices;

@@ -295,7 +295,7 @@ fn lines(page: &[(Cursor, Outcome)]) -> String {
     body
 }
 
-/// Removes `Content-Encoding: identity`, which event streams set only to bypass the compression middleware.
+/// Removes `Content-Encoding: identity`, which event streams and workbooks set only to bypass the compression middleware.
 pub(crate) async fn without_identity<B>(request: ServiceRequest, next: Next<B>) -> Result<ServiceResponse<B>, actix_web::Error>
 where
     B: MessageBody + 'static,

@@ -1,5 +1,9 @@
 //! `engage campaign responses`, `summary`, `end` and `delete` against a running node.
 
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::net::TcpListener;
+use std::process::Command;
+
 use serde_json::{Value, json};
 
 use super::commands::against_common;
@@ -7,7 +11,8 @@ use crate::nodes::common;
 use crate::support::device::Device;
 use crate::support::fresh;
 use crate::support::node::{ADMIN_KEY, PUBLISH_KEY, READ_KEY};
-use crate::support::runner::{CommandOutput, run_on_terminal};
+use crate::support::runner::{CommandOutput, binary, run, run_on_terminal};
+use crate::workbook::{self, MEDIA_TYPE};
 
 const SURVEY: &str = r#"{"kind":"survey","questions":[{"id":"nps","type":"rating","score":"nps","title":"Recommend us?"},{"id":"why","type":"text","title":"Why?"}]}"#;
 /// Would clear the screen in both the 7-bit and the 8-bit form.
@@ -47,6 +52,35 @@ async fn responses_are_filtered_and_escaped() {
     for arguments in [&["responses", &id][..], &["responses", &id, "--csv"], &["answers", &id], &["answers", &id, "--csv"]] {
         let text = campaign(arguments, READ_KEY).stdout;
         assert!(text.contains(&user) && !text.replace(['\r', '\n'], "").contains(char::is_control), "{arguments:?}: {text:?}");
+    }
+}
+
+#[tokio::test]
+async fn workbook_is_printed_unchanged_but_not_to_a_terminal() {
+    let ((id, user), url) = (answered_survey().await, common().url());
+    for verb in ["responses", "answers"] {
+        let arguments = ["campaign", verb, &id, "--xlsx", "--url", &url];
+        let output = Command::new(binary()).args(arguments).env_clear().env("ENGAGE_API_KEY", READ_KEY).output().unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        let rows = workbook::rows(&output.stdout);
+        assert_eq!(json!([rows[1][0], rows[1][2], rows[1][3]]), json!([user, 10, "a_x001B_[2J\u{9b}2J\u{7f}"]));
+    }
+    let shown = run_on_terminal(&["campaign", "responses", &id, "--xlsx", "--url", &url], "");
+    assert!(shown.code != 0 && shown.stdout.contains("> results.xlsx"), "{}", shown.stdout);
+}
+
+#[test]
+fn workbook_from_an_old_node_or_a_cut_one_fails() {
+    for (media_type, message) in [("application/x-ndjson", "cannot write workbooks"), (MEDIA_TYPE, "was interrupted")] {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        std::thread::spawn(move || {
+            let (mut socket, _) = listener.accept().unwrap();
+            BufReader::new(&socket).lines().map(Result::unwrap).find(String::is_empty);
+            write!(socket, "HTTP/1.0 200 OK\r\ncontent-type: {media_type}\r\n\r\nPK").unwrap();
+        });
+        let output = run(&["campaign", "responses", "nps", "--xlsx", "--url", &url], &[("ENGAGE_API_KEY", READ_KEY)]);
+        assert!(output.code != 0 && output.stderr.contains(message), "{}", output.stderr);
     }
 }
 

@@ -1,5 +1,7 @@
-//! `GET /v1/campaigns/{id}/answers`: one line per user, as NDJSON or CSV. The response is streamed because there can be
-//! millions of lines.
+//! `GET /v1/campaigns/{id}/answers`: one line per user, as NDJSON, CSV or a workbook. The response is streamed because
+//! there can be millions of lines.
+
+use std::sync::Arc;
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
@@ -8,6 +10,8 @@ use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
 use crate::interfaces::ReadError;
+use crate::ledger::campaign::Campaign;
+use crate::ledger::campaign::revisions::Revision;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::reply::State;
 use crate::ledger::outcomes::outcome::OutcomeKind;
@@ -15,8 +19,9 @@ use crate::services::campaigns::{Answer, Campaigns};
 
 use super::columns::{AnswerColumns, QuestionColumns, has_recorded_page};
 use super::to_problem;
+use super::worksheet::Worksheet;
 use crate::http::api::delivery_responses::raw_json;
-use crate::http::export::{self, Format, json};
+use crate::http::export::{self, Format, json, workbook};
 use crate::http::problem::Problem;
 use crate::http::request::input::{self, Query};
 use crate::http::spec::openapi::{enums, schemas};
@@ -56,7 +61,7 @@ const COLUMNS: &str = "columns";
     get, path = "/v1/campaigns/{id}/answers", tag = "campaigns", operation_id = "campaignAnswers",
     params(schemas::CampaignPath, schemas::AnswersQuery),
     responses(
-        (status = 200, description = "The answers, in the format selected by `Accept`.", content((AnswerLine = "application/x-ndjson"), (AnswerTable = "text/csv"))),
+        (status = 200, description = "The answers, in the format selected by `Accept`.", content((AnswerLine = "application/x-ndjson"), (AnswerTable = "text/csv"), (schemas::Workbook = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"))),
         (status = 404, description = "`not_found`: the campaign does not exist."),
     ),
 )]
@@ -71,23 +76,38 @@ pub(crate) async fn answers(api: web::Data<Api>, campaigns: web::Data<Campaigns>
     let campaign = campaigns.settings(&id).await.map_err(|error| to_problem(&api, error))?;
     campaigns.exclude_sample_responses(&campaign).await.map_err(|error| to_problem(&api, error))?;
     let format = Format::of(&request);
+    let pages = stream::try_unfold(campaigns.answers(Arc::clone(&campaign)), |mut source| async move {
+        Ok::<_, ReadError>(source.next_with_origins().await?.map(|page| (page, source)))
+    });
     let columns = match format {
         Format::Ndjson => None,
         Format::Csv if has_questions => {
-            let columns = QuestionColumns::new(&campaign.spec().engagement.payload, campaigns.question_map(&campaign).await?);
-            Some(AnswerColumns::of(QuestionColumns { has_page: has_recorded_page(&campaigns.revisions(&campaign).await?), ..columns }))
+            Some(AnswerColumns::of(question_columns(&campaigns, &campaign, &campaigns.revisions(&campaign).await?).await?))
         }
         Format::Csv => Some(AnswerColumns::Fields),
+        Format::Workbook => {
+            let revisions = campaigns.revisions(&campaign).await?;
+            let questions = question_columns(&campaigns, &campaign, &revisions).await?;
+            let sheet = Arc::new(Worksheet::of_answers(questions, campaign.spec(), &revisions));
+            let headings = sheet.headings(&[]);
+            let rows = pages.map_ok(move |page| {
+                let sheet = Arc::clone(&sheet);
+                page.into_iter().map(move |(answer, origin)| sheet.answer_row(&answer, &origin))
+            });
+            return workbook::streamed(format.response("answers"), "Answers", headings, rows, permit).await;
+        }
     };
     let header = columns.as_ref().map(AnswerColumns::header);
-    let pages = stream::try_unfold(campaigns.answers(campaign), |mut source| async move {
-        Ok::<_, ReadError>(source.next_with_origins().await?.map(|page| (page, source)))
-    });
     let rows = pages.map_ok(move |page| match &columns {
         Some(columns) => columns.rows(&page),
         None => json::lines(page.iter().map(|(answer, _)| line(answer))),
     });
     Ok(export::streamed(format.response("answers"), stream::iter(header.map(Ok)).chain(rows), permit))
+}
+
+async fn question_columns(campaigns: &Campaigns, campaign: &Campaign, revisions: &[Arc<Revision>]) -> Result<QuestionColumns, Problem> {
+    let columns = QuestionColumns::new(&campaign.spec().engagement.payload, campaigns.question_map(campaign).await?);
+    Ok(QuestionColumns { has_page: has_recorded_page(revisions), ..columns })
 }
 
 fn line(Answer { user, step, what, data, at }: &Answer) -> AnswerLine<'_> {

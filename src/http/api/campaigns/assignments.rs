@@ -1,4 +1,4 @@
-//! `GET /v1/campaigns/{id}/assignments`: one line per user of an experiment, as NDJSON or CSV.
+//! `GET /v1/campaigns/{id}/assignments`: one line per user of an experiment, as NDJSON, CSV or a workbook.
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use futures_util::{StreamExt as _, TryStreamExt as _, future, stream};
@@ -12,12 +12,13 @@ use crate::services::campaigns::Campaigns;
 use super::experiment::{self, ONLY_ARM};
 use super::to_problem;
 use crate::http::export::table::{self, Cell};
-use crate::http::export::{self, Format, json};
+use crate::http::export::{self, Format, json, workbook};
 use crate::http::problem::Problem;
 use crate::http::spec::openapi::schemas;
 use crate::http::state::Api;
 
 const COLUMNS: [&str; 6] = ["user", "variant", "assigned_at", "shown", "converted", "converted_at"];
+const HEADINGS: [&str; 6] = ["User", "Variant", "Assigned (UTC)", "Shown", "Converted", "Converted (UTC)"];
 
 /// One user's assignment.
 #[derive(Clone, Debug, Serialize, ToSchema)]
@@ -46,7 +47,7 @@ pub(crate) struct AssignmentTable(#[expect(dead_code, reason = "only used to gen
     get, path = "/v1/campaigns/{id}/assignments", tag = "campaigns", operation_id = "campaignAssignments",
     params(schemas::CampaignPath),
     responses(
-        (status = 200, description = "The assignments, in the format selected by `Accept`.", content((AssignmentLine = "application/x-ndjson"), (AssignmentTable = "text/csv"))),
+        (status = 200, description = "The assignments, in the format selected by `Accept`.", content((AssignmentLine = "application/x-ndjson"), (AssignmentTable = "text/csv"), (schemas::Workbook = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"))),
         (status = 404, description = "`not_found`: the campaign does not exist, or has neither variants nor a goal."),
         (status = 410, description = "`archived`: the campaign was archived or deleted, which frees its assignments."),
     ),
@@ -60,12 +61,20 @@ pub(crate) async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, r
     }
     let format = Format::of(&request);
     let pages = campaigns.assignments(&campaign).await.map_err(|error| to_problem(&api, error))?;
-    let rows = pages.try_filter(|page| future::ready(!page.is_empty())).map_ok(move |page| match format {
-        Format::Ndjson => json::lines(page.iter().map(AssignmentLine::from)),
-        Format::Csv => table::encode(page.iter().map(|row| AssignmentLine::from(row).cells())),
-    });
-    let header = (format == Format::Csv).then(|| table::encode([COLUMNS.map(Cell::text)]));
-    Ok(export::streamed(format.response("assignments"), stream::iter(header.map(Ok)).chain(rows), permit))
+    let pages = pages.try_filter(|page| future::ready(!page.is_empty()));
+    let response = format.response("assignments");
+    match format {
+        Format::Ndjson => Ok(export::streamed(response, pages.map_ok(|page| json::lines(page.iter().map(AssignmentLine::from))), permit)),
+        Format::Csv => {
+            let header = table::encode([COLUMNS.map(Cell::text)]);
+            let rows = pages.map_ok(|page| table::encode(page.iter().map(|row| AssignmentLine::from(row).cells())));
+            Ok(export::streamed(response, stream::iter([Ok(header)]).chain(rows), permit))
+        }
+        Format::Workbook => {
+            let rows = pages.map_ok(|page| page.into_iter().map(|row| AssignmentLine::from(&row).typed_cells()));
+            workbook::streamed(response, "Assignments", HEADINGS.map(str::to_owned).into(), rows, permit).await
+        }
+    }
 }
 
 impl<'a> From<&'a AssignmentRow> for AssignmentLine<'a> {
@@ -86,5 +95,17 @@ impl AssignmentLine<'_> {
         let [shown, converted] = [self.shown, self.converted].map(|flag| Cell::text(&flag.to_string()));
         let converted_at = self.converted_at.map(Cell::number).unwrap_or_default();
         [Cell::text(self.user), Cell::text(self.variant), Cell::number(self.assigned_at), shown, converted, converted_at]
+    }
+
+    fn typed_cells(&self) -> Vec<workbook::Cell> {
+        use workbook::Cell;
+        vec![
+            Cell::text(self.user),
+            Cell::text(self.variant),
+            Cell::Time(self.assigned_at),
+            Cell::Flag(self.shown),
+            Cell::Flag(self.converted),
+            self.converted_at.map(Cell::Time).unwrap_or_default(),
+        ]
     }
 }

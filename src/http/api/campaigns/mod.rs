@@ -15,6 +15,7 @@ mod columns;
 mod included;
 mod spreadsheet;
 mod wording;
+mod worksheet;
 pub(crate) mod delete_response;
 mod put_warnings;
 mod edit_warnings;

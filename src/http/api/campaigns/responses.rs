@@ -1,15 +1,16 @@
-//! `GET /v1/campaigns/{id}/responses`: the responses of every round, as NDJSON or CSV.
+//! `GET /v1/campaigns/{id}/responses`: the responses of every round, as NDJSON, CSV or a workbook.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use actix_web::{HttpRequest, HttpResponse, web};
+use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder, web};
 use bytes::Bytes;
-use futures_util::{StreamExt as _, stream};
+use futures_util::stream::LocalBoxStream;
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use serde::Serialize;
 use serde::de::IgnoredAny;
 use serde_json::Value;
-use serde_json::value::RawValue;
+use serde_json::value::{RawValue, to_raw_value};
 use utoipa::ToSchema;
 
 use crate::interfaces::ReadError;
@@ -32,10 +33,12 @@ use super::columns::{QuestionColumns, ResponseColumns, has_recorded_page};
 use super::included::{Column, Included};
 use super::spreadsheet::Spreadsheet;
 use super::to_problem;
+use super::worksheet::Worksheet;
 use crate::http::api::delivery_responses::raw_json;
 use crate::http::api::topics;
 use crate::http::export::table::{self, Cell};
-use crate::http::export::{self, Format, json};
+use crate::http::export::{self, Format, json, workbook};
+use crate::http::middleware::limits::Permit;
 use crate::http::middleware::{audit, warnings};
 use crate::http::problem::Problem;
 use crate::http::request::input::{self, Query};
@@ -44,6 +47,8 @@ use crate::http::state::Api;
 
 const LIMIT_MAX: u64 = 1_000;
 const CURSOR_HEADER: &str = "engage-cursor";
+
+type Pages = LocalBoxStream<'static, Result<Vec<Response>, ReadError>>;
 
 /// One user's answers in one delivery of a campaign.
 #[derive(Clone, Debug, Serialize, ToSchema)]
@@ -125,7 +130,7 @@ impl From<&Response> for ResponseLine {
     }
 }
 
-/// The layouts of an export.
+/// The layouts of an export as text.
 enum Layout {
     Lines,
     Fields(ResponseColumns),
@@ -173,6 +178,9 @@ pub(crate) fn empty_object() -> Box<RawValue> {
 /// `columns=words` has UTC times and a byte order mark. Questions and choices have their newest
 /// title or label, and placeholders have their fallback. An ID appears only if no stored revision has its text. The
 /// title of a removed question ends in `(removed)`. Equal titles get a suffix, such as `(question 2)` or `(attribute)`.
+///
+/// A workbook has the columns of `columns=words`, without the headings of grids, and with one for each recorded stop
+/// of a tour.
 #[utoipa::path(
     get, path = "/v1/campaigns/{id}/responses", tag = "campaigns", operation_id = "campaignResponses",
     params(
@@ -181,11 +189,11 @@ pub(crate) fn empty_object() -> Box<RawValue> {
         ("limit" = Option<u64>, Query, description = "Return only this many of the newest responses, newest first.", minimum = 1, maximum = 1000),
         ("after" = Option<String>, Query, description = "The `Engage-Cursor` of the previous page. Requires `limit`.", max_length = 64),
         ("changed_since" = Option<i64>, Query, description = "Include only responses that changed in any way at this time or later, in milliseconds since the Unix epoch. Removed responses are not reported.", minimum = 0, maximum = 9_007_199_254_740_991_i64),
-        ("columns" = Option<String>, Query, description = "`flags` appends `late` and `duplicate` to the CSV, which otherwise omits duplicates. `words` returns a CSV for spreadsheets, with titles, labels and readable times.", pattern = "^(flags|words)$"),
-        ("include" = Option<String>, Query, description = "Appends any of `topics`, `name` and `email`, separated by commas. The last two are the user's current attributes, and give even a first page an audit entry. A CSV has the recorded attributes `name` and `email` only if they are listed. `columns=words` then omits the headings of grids, and has no column for topics while the team has none.", pattern = "^(topics|name|email)(,(topics|name|email))*$"),
+        ("columns" = Option<String>, Query, description = "`flags` appends `late` and `duplicate` to the CSV, which otherwise omits duplicates. `words` returns a CSV for spreadsheets, with titles, labels and readable times. A workbook rejects `flags`.", pattern = "^(flags|words)$"),
+        ("include" = Option<String>, Query, description = "Appends any of `topics`, `name` and `email`, separated by commas. The last two are the user's current attributes, and give even a first page an audit entry. A CSV or a workbook has the recorded attributes `name` and `email` only if they are listed. `columns=words` then omits the headings of grids, and has no column for topics while the team has none.", pattern = "^(topics|name|email)(,(topics|name|email))*$"),
     ),
     responses(
-        (status = 200, description = "The responses, in the format selected by `Accept`.", content((ResponseLine = "application/x-ndjson"), (schemas::ResponseTable = "text/csv")),
+        (status = 200, description = "The responses, in the format selected by `Accept`.", content((ResponseLine = "application/x-ndjson"), (schemas::ResponseTable = "text/csv"), (schemas::Workbook = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet")),
             headers(("Engage-Cursor" = String, description = "The `after` of the next page. Missing on the last page."))),
         (status = 404, description = "`not_found`: the campaign does not exist."),
     ),
@@ -201,56 +209,98 @@ pub(crate) async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, r
     }
     let (limit, after, format) =
         (query.number("limit", 1..=LIMIT_MAX)?, query.text("after").map(parse_cursor).transpose()?, Format::of(&request));
+    if format == Format::Workbook && layout == Some("flags") {
+        return Err(input::bad("columns", "cannot be flags for a workbook, which omits duplicates; hint: send `Accept: text/csv`"));
+    }
     if after.is_some() && limit.is_none() {
         return Err(input::bad("after", "requires `limit`; hint: repeat the parameters of the previous page"));
     }
     let (campaign, all) = select(&api, &campaigns, &request, &query, None).await?;
     let selection = Selection { changed_since, ..all.clone() };
-    let revisions = if format == Format::Csv { campaigns.revisions(&campaign).await? } else { Vec::new() };
-    let has_page = has_recorded_page(&revisions);
-    // Without `include`, an export keeps the columns of earlier releases.
+    let is_table = format != Format::Ndjson;
+    let revisions = if is_table { campaigns.revisions(&campaign).await? } else { Vec::new() };
+    // Without `include`, a CSV keeps the columns of earlier releases.
     let keeps_headings = include.is_empty();
-    let included = Included::new(&api, include, all.map.clone(), format == Format::Csv && layout == Some("words")).await?;
+    let is_for_people = format == Format::Workbook || (format == Format::Csv && layout == Some("words"));
+    let included = Included::new(&api, include, all.map.clone(), is_for_people).await?;
     if included.has_contacts() {
         audit::set_action(&request, "campaign.export");
     }
-    let columns_for = |mut attributes: Vec<String>| {
-        attributes.retain(|attribute| included.allows(attribute));
-        let questions = QuestionColumns { has_page, ..QuestionColumns::new(&campaign.spec().engagement.payload, all.map.clone()) };
-        if layout == Some("words") {
-            let sheet = Spreadsheet::new(questions, attributes, campaign.spec(), &revisions);
-            return Layout::Words(if keeps_headings { sheet } else { sheet.without_grid_headings() });
-        }
-        let mut columns = ResponseColumns::new(questions, attributes, &campaign.spec().options.variants);
-        columns.has_flags = layout == Some("flags");
-        Layout::Fields(columns)
-    };
     let failed = |error| to_problem(&api, error);
     let mut response = format.response("responses");
-    if let Some(limit) = limit {
+    let mut attributes = Vec::new();
+    let mut pages: Pages = if let Some(limit) = limit {
         let limit = usize::try_from(limit).expect("LIMIT_MAX fits");
         let Page { responses, next } = export::scan(async { campaigns.page(&selection, after, limit).await.map_err(failed) }).await?;
         if let Some(PageCursor { at, key_hash }) = next {
             response.insert_header((CURSOR_HEADER, format!("{}-{key_hash:016x}", at.0)));
         }
-        let layout = if format == Format::Csv { columns_for(attribute_names(&responses)) } else { Layout::Lines };
-        return Ok(response.body([layout.header(&included).unwrap_or_default(), layout.rows(&responses, &included).await?].concat()));
-    }
-    let layout = match format {
-        Format::Ndjson => Layout::Lines,
-        Format::Csv => {
+        if is_table {
+            attributes = attribute_names(&responses);
+        }
+        stream::iter([Ok(responses)]).boxed_local()
+    } else {
+        if is_table {
             // The changed rows get the same columns as a full export.
             let tally = export::scan(async { campaigns.summary(&all, None, None).await.map_err(failed) }).await?;
-            columns_for(tally.attributes.into_iter().collect())
+            attributes.extend(tally.attributes);
+        }
+        let source = campaigns.responses(selection).await.map_err(failed)?;
+        stream::try_unfold(source, |mut source| async move { Ok(source.next().await?.map(|page| (page, source))) }).boxed_local()
+    };
+    attributes.retain(|attribute| included.allows(attribute));
+    let questions = || QuestionColumns {
+        has_page: has_recorded_page(&revisions),
+        ..QuestionColumns::new(&campaign.spec().engagement.payload, all.map.clone())
+    };
+    let layout = match format {
+        Format::Ndjson => Layout::Lines,
+        Format::Csv if is_for_people => {
+            let sheet = Spreadsheet::new(questions(), attributes, campaign.spec(), &revisions);
+            Layout::Words(if keeps_headings { sheet } else { sheet.without_grid_headings() })
+        }
+        Format::Csv => {
+            let mut columns = ResponseColumns::new(questions(), attributes, &campaign.spec().options.variants);
+            columns.has_flags = layout == Some("flags");
+            Layout::Fields(columns)
+        }
+        Format::Workbook => {
+            let sheet = Worksheet::of_responses(questions(), attributes, campaign.spec(), &revisions);
+            return respond_with_workbook(response, sheet, included, pages, permit).await;
         }
     };
-    let responses = campaigns.responses(selection).await.map_err(failed)?;
     let header = layout.header(&included);
-    let rows = stream::try_unfold((responses, layout, included), |(mut responses, layout, included)| async move {
-        let Some(page) = responses.next().await? else { return Ok::<_, ReadError>(None) };
-        Ok(Some((layout.rows(&page, &included).await?, (responses, layout, included))))
+    if limit.is_some() {
+        let responses = pages.try_next().await?.unwrap_or_default();
+        return Ok(response.body([header.unwrap_or_default(), layout.rows(&responses, &included).await?].concat()));
+    }
+    let rows = stream::try_unfold((pages, layout, included), |(mut pages, layout, included)| async move {
+        let Some(page) = pages.try_next().await? else { return Ok::<_, ReadError>(None) };
+        Ok(Some((layout.rows(&page, &included).await?, (pages, layout, included))))
     });
     Ok(export::streamed(response, stream::iter(header.map(Ok)).chain(rows), permit))
+}
+
+async fn respond_with_workbook(
+    response: HttpResponseBuilder,
+    sheet: Worksheet,
+    included: Included,
+    pages: Pages,
+    permit: Permit,
+) -> Result<HttpResponse, Problem> {
+    let headings = sheet.headings(&Vec::from_iter(included.columns.iter().copied().map(Column::title)));
+    let rows = stream::try_unfold((pages, Arc::new(sheet), included), |(mut pages, sheet, included)| async move {
+        let Some(mut page) = pages.try_next().await? else { return Ok::<_, ReadError>(None) };
+        page.retain(|response| !response.record.is_superseded);
+        let values = included.values(&page).await?;
+        let page_sheet = Arc::clone(&sheet);
+        let rows = page.into_iter().zip(values).map(move |(response, values)| {
+            let cell = |value: &Value| workbook::Cell::json(&to_raw_value(value).expect("JSON values always serialize"));
+            page_sheet.response_row(&response).into_iter().chain(values.iter().map(cell)).collect::<Vec<_>>()
+        });
+        Ok(Some((rows, (pages, sheet, included))))
+    });
+    workbook::streamed(response, "Responses", headings, rows, permit).await
 }
 
 /// Returns the campaign in the path, and the responses that `from`, `to` and `match` select. `by` is the

@@ -48,18 +48,14 @@ impl Spreadsheet {
 
     pub(super) fn header(&self, included: &[&str]) -> Bytes {
         let mut headings = vec![Heading::fixed("User"), Heading::fixed("Time (UTC)")];
-        headings.extend(self.questions.names.iter().map(|name| self.heading(name)));
+        headings.extend(self.questions.names.iter().map(|name| Heading::of_question(name, &self.wordings)));
         headings.extend(self.questions.names.is_empty().then(|| Heading::fixed("Answer")));
         headings.push(Heading::fixed("Status"));
         headings.extend(self.has_variants.then(|| Heading::fixed("Variant")));
-        headings.extend(self.attributes.iter().map(|name| Heading { title: name.clone(), qualifier: Some("attribute") }));
+        headings.extend(self.attributes.iter().map(|name| Heading::of_attribute(name)));
         headings.extend(self.questions.has_page.then(|| Heading::fixed("Page")));
         headings.extend(included.iter().map(|title| Heading::fixed(title)));
-        let is_shared = |title: &str| headings.iter().filter(|other| other.title.eq_ignore_ascii_case(title)).count() > 1;
-        let cells = headings.iter().map(|Heading { title, qualifier }| match qualifier {
-            Some(qualifier) if is_shared(title) => Cell::text(&format!("{title} ({qualifier})")),
-            _ => Cell::text(title),
-        });
+        let cells = Heading::distinct(&headings).into_iter().map(|title| Cell::text(&title));
         [BYTE_ORDER_MARK, &table::encode([cells])].concat().into()
     }
 
@@ -77,14 +73,6 @@ impl Spreadsheet {
         row
     }
 
-    fn heading(&self, name: &str) -> Heading<'_> {
-        let (key, suffix) = name.strip_suffix(".other").map_or((name, ""), |key| (key, " (other)"));
-        match self.wordings.get(key) {
-            Some(Wording { title, position, .. }) => Heading { title: format!("{title}{suffix}"), qualifier: Some(position) },
-            None => Heading::fixed(if name == "$lang" { "Language" } else { name }),
-        }
-    }
-
     fn answer(&self, name: &str, answer: &Value) -> Cell {
         let label = |key: String| self.wordings.get(name).and_then(|wording| wording.labels.get(&key).cloned()).unwrap_or(key);
         Cell::text_or_number(items(answer).iter().map(plain).map(label).collect::<Vec<_>>().join(", "))
@@ -92,14 +80,36 @@ impl Spreadsheet {
 }
 
 /// The name of a column.
-struct Heading<'a> {
+pub(super) struct Heading<'a> {
     title: String,
     /// Follows the title if another column has the same one.
     qualifier: Option<&'a str>,
 }
 
-impl Heading<'_> {
-    fn fixed(title: &str) -> Heading<'static> {
+impl<'a> Heading<'a> {
+    pub(super) fn fixed(title: &str) -> Heading<'a> {
         Heading { title: title.to_owned(), qualifier: None }
+    }
+
+    pub(super) fn of_attribute(name: &str) -> Heading<'a> {
+        Heading { title: name.to_owned(), qualifier: Some("attribute") }
+    }
+
+    pub(super) fn of_question(name: &str, wordings: &'a BTreeMap<String, Wording>) -> Heading<'a> {
+        let (key, suffix) = name.strip_suffix(".other").map_or((name, ""), |key| (key, " (other)"));
+        match wordings.get(key) {
+            Some(Wording { title, position, .. }) => Heading { title: format!("{title}{suffix}"), qualifier: Some(position) },
+            None => Heading::fixed(if name == "$lang" { "Language" } else { name }),
+        }
+    }
+
+    /// Returns the titles, with a qualifier where several are equal.
+    pub(super) fn distinct(headings: &[Heading<'_>]) -> Vec<String> {
+        let is_shared = |title: &str| headings.iter().filter(|other| other.title.eq_ignore_ascii_case(title)).count() > 1;
+        let titles = headings.iter().map(|Heading { title, qualifier }| match qualifier {
+            Some(qualifier) if is_shared(title) => format!("{title} ({qualifier})"),
+            _ => title.clone(),
+        });
+        titles.collect()
     }
 }

@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use crate::ledger::campaign::CampaignSpec;
 use crate::ledger::campaign::revisions::Revision;
+use crate::ledger::model::engagement::Payload;
 use crate::ledger::personalize;
 use crate::ledger::responses::question_map::{Origin, QuestionMap};
 use crate::protocol::kinds::checklist_items;
@@ -27,10 +29,9 @@ pub(super) fn collect(map: &QuestionMap, revisions: &[Arc<Revision>]) -> BTreeMa
     let mut wordings = BTreeMap::new();
     let earlier = revisions.iter().skip(1).filter(|saved| !saved.spec.options.is_draft);
     for Revision { revision, spec, .. } in revisions.first().into_iter().chain(earlier).map(Arc::as_ref) {
-        let no_values = spec.fallback_values();
         let variants = spec.options.variants.iter().filter_map(|variant| Some((Some(&variant.id), variant.payload.as_ref()?)));
         for (variant, payload) in std::iter::once((None, &spec.engagement.payload)).chain(variants) {
-            let payload = in_original_language(&personalize::fill(payload, &no_values).0);
+            let payload = in_words(spec, payload);
             let origin = Origin::new(*revision, variant.cloned());
             for (Question { id, title, labels }, number) in questions_of(&payload).into_iter().zip(1..) {
                 let keys = map.keys_of(&origin, id);
@@ -55,6 +56,29 @@ pub(super) fn collect(map: &QuestionMap, revisions: &[Arc<Revision>]) -> BTreeMa
         }
     }
     wordings
+}
+
+/// Returns one of a campaign's payloads in its original language, with the fallbacks of its placeholders.
+pub(super) fn in_words(spec: &CampaignSpec, payload: &Payload) -> Value {
+    in_original_language(&personalize::fill(payload, &spec.fallback_values()).0)
+}
+
+/// Returns the titles of a tour's stops. The payload comes from [`in_words`].
+pub(super) fn stop_titles(payload: &Value) -> Vec<String> {
+    let stops = payload["stops"].as_array().filter(|_| payload["kind"] == "tour");
+    stops.into_iter().flatten().map(|stop| string(&stop["title"]).unwrap_or_default()).collect()
+}
+
+/// Returns the newest title of each position at which a revision or a variant records a stop.
+pub(super) fn recorded_stops(revisions: &[Arc<Revision>]) -> Vec<String> {
+    let mut titles = Vec::new();
+    for Revision { spec, .. } in revisions.iter().map(Arc::as_ref) {
+        for payload in spec.payloads().map(|payload| in_words(spec, payload)).filter(|payload| payload["record_stops"] == true) {
+            let known = titles.len();
+            titles.extend(stop_titles(&payload).into_iter().skip(known));
+        }
+    }
+    titles
 }
 
 /// Returns whether a question only introduces the ratings on its page. With a link, its answer would be the click.

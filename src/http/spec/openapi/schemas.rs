@@ -206,6 +206,8 @@ pub(crate) struct CampaignFinished {
     users: Vec<FinishedItem>,
     /// Removes these users' imported completions instead. Real completions stay.
     undo: Option<bool>,
+    /// Keeps a user's imported time if it is later than `at`. If this is omitted, a warning counts the replaced ones.
+    keep_later: Option<bool>,
 }
 
 /// A user's ID, or an ID with a time.
@@ -312,6 +314,12 @@ pub(crate) struct SummaryQuery {
 #[derive(ToSchema)]
 #[schema(value_type = String)]
 pub(crate) struct ResponseTable(String);
+
+/// An Excel workbook for people, with headings in words and typed cells. Times are in UTC. A list has one item per line.
+/// Rows that do not fit in a sheet continue on further sheets.
+#[derive(ToSchema)]
+#[schema(value_type = String, format = Binary)]
+pub(crate) struct Workbook(Vec<u8>);
 
 /// One engagement for up to 10,000 users, or up to 10,000 separate items.
 #[derive(Deserialize, ToSchema)]
@@ -487,7 +495,7 @@ pub(crate) struct NodePath {
 #[derive(IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct WarningsOnly {
-    /// If `true`, returns the warnings and changes nothing. It does not check whether the change would be accepted.
+    /// If `true`, returns the warnings and changes nothing. It reports `not_found` and `last_node`, but no other rejection.
     dry_run: Option<bool>,
 }
 
