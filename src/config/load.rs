@@ -2,7 +2,7 @@
 //! into messages for operators.
 
 use figment::Figment;
-use figment::error::Kind as ErrorKind;
+use figment::error::{Actual, Kind as ErrorKind};
 use figment::providers::{Format, Serialized, Toml};
 use figment::value::{Dict, Value};
 use std::collections::BTreeMap;
@@ -12,7 +12,7 @@ use std::path::Path;
 use super::Config;
 use super::env;
 use super::error::{ConfigError, Problem};
-use super::keys::{Keys, SECRET_KEYS, variable_of};
+use super::keys::{Keys, Kind, SECRET_KEYS, variable_of};
 use super::ranges::range_of;
 
 /// The file path or variable that set each key.
@@ -122,7 +122,8 @@ fn explain(error: &figment::Error, figment: &Figment, origins: &Origins) -> Prob
         ErrorKind::InvalidType(..) if !variants_of(&key).is_empty() => {
             format!("= {} is not one of {}", value.unwrap_or_default(), variants_of(&key).join(", "))
         }
-        ErrorKind::InvalidType(_, expected) | ErrorKind::InvalidValue(_, expected) => {
+        ErrorKind::InvalidType(found, _) => format!("= {} {}", value.unwrap_or_default(), wrong_type(&path, found)),
+        ErrorKind::InvalidValue(_, expected) => {
             let allowed = range_of(&key).map_or_else(|| expected.clone(), |range| range.to_string());
             format!("= {} is out of range; hint: {allowed}", value.unwrap_or_default())
         }
@@ -137,6 +138,23 @@ fn explain(error: &figment::Error, figment: &Figment, origins: &Origins) -> Prob
         other => format!("= {} {other}", value.unwrap_or_default()),
     };
     Problem { source: origins.get(&key).cloned(), key: if path.is_empty() { "configuration".to_owned() } else { path }, message }
+}
+
+/// Explains a value of the wrong TOML type. `path` names a key, or an element of its list.
+fn wrong_type(path: &str, found: &Actual) -> String {
+    let kind = path.rsplit_once('.').and_then(|(section, key)| Keys::all().kind(section, key));
+    let message = match (kind, found, range_of(path)) {
+        (Some(Kind::Number), Actual::Str(text), _) if text.parse::<u64>().is_ok() => "is a string, not a number; hint: remove the quotes",
+        (Some(Kind::Number), _, Some(range)) => return format!("is not a whole number; hint: {range}"),
+        (_, _, Some(range)) => return format!("is not a string with a number and a unit; hint: {range}"),
+        (Some(Kind::Boolean), Actual::Str(text), _) if text.parse::<bool>().is_ok() => {
+            "is a string, not a boolean; hint: remove the quotes"
+        }
+        (Some(Kind::Boolean), ..) => "is not a boolean; hint: true or false, without quotes",
+        (Some(Kind::List), ..) => r#"is not a list; hint: use square brackets, as in ["a", "b"]"#,
+        _ => "is not a string; hint: write one value, in quotes",
+    };
+    message.to_owned()
 }
 
 /// Returns the allowed values of an enum key, or an empty slice for other keys. serde lists the variants only in an

@@ -177,6 +177,23 @@ fn unrelated_variables_are_ignored() {
 }
 
 #[test]
+fn wrong_type_is_not_called_out_of_range() {
+    for (text, message) in [
+        ("[cluster]\nshards = \"16\"", "cluster.shards (engage.toml) = \"16\" is a string, not a number; hint: remove the quotes"),
+        ("[cluster]\nshards = \"many\"", "is not a whole number; hint: a whole number from 1 to 1024"),
+        ("[cluster]\nshards = 1.5", "= 1.5 is not a whole number"),
+        ("[visitors]\nenabled = \"true\"", "= \"true\" is a string, not a boolean; hint: remove the quotes"),
+        ("[visitors]\nenabled = 1", "= 1 is not a boolean"),
+        ("[node]\nname = 1", "= 1 is not a string"),
+        ("[http]\nrequest_timeout = true", "is not a string with a number and a unit; hint: from 100ms to 1m"),
+        ("[http]\nallowed_origins = \"https://a.example\"", "is not a list"),
+        ("[http]\nallowed_origins = [1]", "= 1 is not a string"),
+    ] {
+        assert_error_contains(text, &NONE, &[message]);
+    }
+}
+
+#[test]
 fn value_error_names_key_source_and_range() {
     assert_error_contains(
         "[http]\nrequest_timeout = \"5\"",
