@@ -4,7 +4,9 @@
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 
+use super::escape;
 use crate::config::Secret;
+use crate::util::json_text::{RepeatedKey, minified};
 
 /// Parses a key or token and trims whitespace. An empty value is allowed, because a variable may be empty.
 pub(super) fn secret(text: &str) -> Result<Secret, String> {
@@ -26,8 +28,18 @@ pub(super) fn payload(text: &str) -> Result<Box<RawValue>, String> {
     as_written(text).map_err(|error| format!("not JSON: {error}; hint: quote it, like '{{\"title\":\"Hello\"}}'"))
 }
 
-/// Parses a JSON object.
+/// Parses a condition or a setting. The node cannot report a repeated key, because the map has dropped it.
 pub(super) fn object(text: &str) -> Result<Map<String, Value>, String> {
+    const HINT: &str = r#"hint: keep only one, or give each test of a condition its own object, as in {"$and":[{…},{…}]}"#;
+    let object = user_data(text)?;
+    match RepeatedKey::find(text) {
+        Some(repeated) => Err(format!("`{}` appears more than once; {HINT}", escape::line(&repeated.path()[1..]))),
+        None => Ok(object),
+    }
+}
+
+/// Parses a JSON object of attributes or event properties.
+pub(super) fn user_data(text: &str) -> Result<Map<String, Value>, String> {
     const HINT: &str = r#"hint: write an object in single quotes, like '{"plan":"pro"}'"#;
     match serde_json::from_str(text) {
         Ok(Value::Object(object)) => Ok(object),
@@ -36,21 +48,11 @@ pub(super) fn object(text: &str) -> Result<Map<String, Value>, String> {
     }
 }
 
-/// Minifies JSON while keeping field order and the digits of numbers. Order matters because a payload's first language
-/// may be its default. Whitespace and `\u` escapes are removed because they would count against the payload size limit.
+/// Validates and minifies JSON.
 pub(super) fn as_written(text: &str) -> serde_json::Result<Box<RawValue>> {
     // Parsing into a `Value` catches errors that `RawValue` accepts.
     serde_json::from_str::<Value>(text)?;
-    let (mut written, mut rest) = (String::with_capacity(text.len()), text);
-    let is_kept = |sign: &char| !sign.is_ascii_whitespace();
-    while let Some(begin) = rest.find('"') {
-        written.extend(rest[..begin].chars().filter(is_kept));
-        let mut strings = serde_json::Deserializer::from_str(&rest[begin..]).into_iter::<String>();
-        written += &serde_json::to_string(&strings.next().expect("a string starts at the quote")?)?;
-        rest = &rest[begin + strings.byte_offset()..];
-    }
-    written.extend(rest.chars().filter(is_kept));
-    RawValue::from_string(written)
+    RawValue::from_string(minified(text))
 }
 
 fn missing() -> String {

@@ -6,6 +6,8 @@ pub(crate) mod bundles;
 pub mod clock;
 pub(crate) mod export;
 pub(crate) mod in_flight;
+pub(crate) mod input;
+pub(crate) mod json_text;
 pub(crate) mod local_address;
 pub(crate) mod outbound;
 pub mod rng;

@@ -99,6 +99,7 @@ test("an upload rejects bad files, keeps the state and overwrites nothing unseen
   for (const [name, text, message] of [
     ["empty.json", "", "is empty"],
     ["cut.json", "{", "is not valid JSON"],
+    ["twice.json", '{"audience": {"match": {"a": 1, "a": 2}}}', "“audience.match.a” appears more than once"],
     ["list.json", "[]", "is not a campaign file"],
     ["wrong.json", JSON.stringify({ ...valid, audience: 5 }), "audience"],
     ["deleted.json", JSON.stringify(valid), "was ended or deleted"],

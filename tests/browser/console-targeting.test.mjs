@@ -150,6 +150,14 @@ test("rules are copied, recorded and edited as JSON, and problems appear at thei
   await button(page, "Save draft").click();
   await expectFocus(field(page, "Condition as JSON"));
   await expectText(group(page, "Audience rules"), "operator");
+  for (const [condition, message] of [
+    ['{"seats": {"$gt": 5}, "seats": {"$lt": 50}}', /“seats” appears more than once.*\$and/],
+    ['{"signed_up": {"$gte": "07/17/2025"}}', "2025-07-17"],
+  ]) {
+    await field(page, "Condition as JSON").fill(condition);
+    await button(page, "Save draft").click();
+    await expectText(group(page, "Audience rules"), message);
+  }
   await field(page, "Condition as JSON").fill('{"$not": {"plan": "free"}}');
   await button(page, "Edit as rules").click();
   await expectText(region(page, "Users"), /only be edited as JSON.*not \(plan is free\)/);
@@ -225,10 +233,11 @@ test("a list is uploaded in batches or pasted, and failures are retried", async 
   await button(page, "Add users").click();
   await field(dialog, "Upload a file").check();
   await field(dialog, "File").setInputFiles({ name: "users.csv", mimeType: "text/csv", buffer });
-  await field(dialog, "First row is a header").check();
-  await field(dialog, "Column with user IDs").selectOption("Account");
-  await expectText(dialog, /1 blank, 1 duplicate, 1 invalid.*reformatted.*1,2E\+15/);
-  await field(dialog, "Leave out IDs with a warning").check();
+  await field(dialog, "Column with user IDs").selectOption("2");
+  await field(dialog, "Encoding").selectOption("windows-1252");
+  await expectText(dialog, /Name, Account.*title or header.*too long.*1,2E\+15.*rounded/);
+  await field(dialog, "Unclear rows").selectOption("Leave them out");
+  await expectText(dialog, /zoë-0.*Skipped 4 rows.*Ignored 1 duplicate/);
   await checkPage(page, "add-users");
   await page.route("**/list/users", (route) => route.fulfill({ status: 503 }), { times: 1 });
   await button(dialog, "Add 10,001 users").click();

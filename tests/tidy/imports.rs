@@ -14,6 +14,8 @@ const ALLOWED: &[(&str, &str)] = &[
     ("util/bundles", ""),
     ("util/export", ""),
     ("util/in_flight", ""),
+    ("util/json_text", ""),
+    ("util/input", "util/clock"),
     ("util/local_address", ""),
     ("util/outbound", "util/clock"),
     ("util/throttle", "util/clock"),
@@ -21,7 +23,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("interfaces", "ledger"),
     ("telemetry", ""),
     ("telemetry/traces", "runtime ledger util/clock util/rng util/blocking util/outbound telemetry"),
-    ("protocol", "ledger"),
+    ("protocol", "ledger util/json_text"),
     ("config", "ledger protocol telemetry"),
     ("shard", "ledger interfaces telemetry util/backoff util/clock util/rng util/blocking util/in_flight runtime util/throttle"),
     ("cluster", "runtime shard session protocol ledger interfaces telemetry util/clock util/rng util/backoff util/local_address"),
@@ -41,12 +43,13 @@ const ALLOWED: &[(&str, &str)] = &[
     ("services/merges", "ledger interfaces"),
     ("services/notes", "ledger interfaces"),
     ("services/tracking", "ledger interfaces telemetry util/clock util/rng"),
+    ("lists", "ledger util/clock util/input"),
     ("backup", "runtime shard ledger interfaces config telemetry util/clock util/rng util/backoff"),
     (
         "http",
         "services/campaigns services/merges services/tracking services/outcome_feed services/webhooks edge session protocol \
          services/audiences interfaces ledger config telemetry telemetry/traces util/blocking util/bundles util/clock util/export util/rng \
-         services/notes runtime",
+         services/notes runtime util/json_text lists",
     ),
     (
         "node",
@@ -64,7 +67,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "cli",
         "tools/bench tools/demo tools/history tools/local_cluster backup client config node telemetry mutant util/backoff util/clock \
-         util/bundles util/export util/local_address",
+         util/bundles util/export util/input util/json_text util/local_address lists",
     ),
     ("lib", ""),
     ("main", "cli"),

@@ -37,6 +37,7 @@ use super::results::{Download, Responses, Summarize};
 use super::target::{Permission, Target};
 use super::{encoding, escape, output, value_parsers};
 use crate::client::{Api, CampaignStatus};
+use crate::util::json_text::RepeatedKey;
 
 #[derive(Debug, Args)]
 pub(super) struct Campaigns {
@@ -214,7 +215,12 @@ impl Test {
 /// Reads a JSON file in any common encoding, and minifies it.
 fn read_json(file: &std::path::Path) -> anyhow::Result<Box<RawValue>> {
     let text = encoding::decode(&contents(file)?).with_context(|| format!("cannot read {}", file.display()))?;
-    value_parsers::as_written(&text).with_context(|| format!("{} is not JSON", file.display()))
+    let json = value_parsers::as_written(&text).with_context(|| format!("{} is not JSON", file.display()))?;
+    // The callers read the outer object into a map. The node checks the nested ones, which it gets as they are.
+    if let Some(repeated) = RepeatedKey::find(json.get()).filter(|repeated| repeated.parent.is_empty()) {
+        bail!("{}: `{}` appears more than once; hint: keep only one", file.display(), escape::line(&repeated.key));
+    }
+    Ok(json)
 }
 
 pub(super) fn contents(file: &std::path::Path) -> anyhow::Result<Vec<u8>> {

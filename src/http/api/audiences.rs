@@ -9,7 +9,6 @@ use serde::Serialize;
 use serde_json::Value;
 use utoipa::ToSchema;
 
-use super::targeting::read;
 use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
 use crate::http::request::body::{self, BodyLimits};
@@ -34,6 +33,11 @@ pub(crate) struct AudienceEstimate {
     pub known: u64,
     /// Whether every known user was tested. Always true up to 10,000 known users.
     pub exact: bool,
+    /// Present if some users are offline, and the audience tests a name that only their tokens can supply. `users` may
+    /// then be too low or too high.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub needs_tags: bool,
     // The last field, so that the middleware can fill it in.
     pub warnings: Vec<String>,
 }
@@ -74,11 +78,18 @@ pub(crate) async fn estimate(
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
-    let EstimateRequest { audience, rollout, warnings: faults } = estimate::read(&read(&api, &request, payload).await?)?;
-    let Estimate { user_count, known, warnings: findings } = audiences::estimate(api.read.as_ref(), &audience, rollout).await?;
+    let body = body::read_definition(&request, payload, api.limits.bounds.body()).await?;
+    let EstimateRequest { audience, rollout, warnings: faults } = estimate::read(&body)?;
+    let Estimate { user_count, known, needs_tags, warnings: findings } = audiences::estimate(api.read.as_ref(), &audience, rollout).await?;
     let follow_ups = campaigns.follow_up_warnings(&audience).await?;
     warnings::warn(&request, faults.iter().map(ToString::to_string).chain(follow_ups).chain(findings).collect());
-    Ok(HttpResponse::Ok().json(AudienceEstimate { users: user_count, known: known.count, exact: known.is_exact, warnings: Vec::new() }))
+    Ok(HttpResponse::Ok().json(AudienceEstimate {
+        users: user_count,
+        known: known.count,
+        exact: known.is_exact,
+        needs_tags,
+        warnings: Vec::new(),
+    }))
 }
 
 /// Some of the users in an audience.
@@ -99,7 +110,8 @@ pub(crate) struct AudienceUsers {
     responses((status = 200, description = "The next users who match, in no particular order.", body = AudienceUsers)),
 )]
 pub(crate) async fn users(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
-    let UsersRequest { audience, limit, after } = estimate::read_users(&read(&api, &request, payload).await?)?;
+    let body = body::read_definition(&request, payload, api.limits.bounds.body()).await?;
+    let UsersRequest { audience, limit, after } = estimate::read_users(&body)?;
     let start = start_of(&api, after.as_deref())?;
     let (users, next) = audiences::members(api.read.as_ref(), &audience, start, limit).await?;
     Ok(HttpResponse::Ok().json(AudienceUsers { users, next: next.map(to_cursor) }))

@@ -222,7 +222,7 @@ pub(super) async fn query(api: &Api, user: &UserId, about: fn(UserId) -> Targeti
     Ok(api.read.targeting(api.read.shard_of(&user), &about(user)).await?)
 }
 
-pub(super) async fn read(api: &Api, request: &HttpRequest, payload: web::Payload) -> Result<Bytes, Problem> {
+async fn read(api: &Api, request: &HttpRequest, payload: web::Payload) -> Result<Bytes, Problem> {
     let bounds = &api.limits.bounds;
     body::read_json(request, payload, body::BodyLimits { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout }).await
 }

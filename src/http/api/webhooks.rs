@@ -12,9 +12,10 @@ use crate::ledger::outcomes::outcome::OutcomeKind;
 use crate::ledger::responses::filter::ANSWER_PREFIX;
 use crate::ledger::targeting::condition::Condition;
 use crate::protocol::api::fields::{BodyError, Fields, new_id};
+use crate::protocol::api::mistakes;
 use crate::protocol::code::Code;
 use crate::protocol::duration;
-use crate::services::webhooks::{self, ChatFormat, HookError, HookStatus, Hooks, Rights, WebhookSpec};
+use crate::services::webhooks::{self, Backlog, ChatFormat, HookError, HookStatus, Hooks, Rights, WebhookSpec};
 
 use super::outcomes::{cursor, unknown_outcome};
 use super::readers::to_problem;
@@ -61,8 +62,10 @@ pub(crate) struct WebhookBody {
     pub state: &'static str,
     /// Position after the last delivered outcome.
     pub cursor: String,
-    /// Number of outcomes not processed yet. It includes those that the filters exclude for up to 30 seconds.
+    /// Number of outcomes that wait to be sent to this webhook.
     pub behind: u64,
+    /// If false, `behind` is an upper limit, because the node has not tested all outcomes against the filters yet.
+    pub behind_exact: bool,
     /// Number of outcomes delivered.
     pub sent: u64,
     pub last_sent_at: Option<u64>,
@@ -95,7 +98,7 @@ impl Serialize for NewSecret {
 
 impl WebhookBody {
     fn new(status: HookStatus, secret: Option<Secret>) -> WebhookBody {
-        let HookStatus { name, hook, behind } = status;
+        let HookStatus { name, hook, backlog: Backlog { count: behind, is_exact: behind_exact } } = status;
         let state = match (hook.is_ended, &hook.failure) {
             (true, _) => "ended",
             (false, Some(_)) => "failing",
@@ -114,6 +117,7 @@ impl WebhookBody {
             state,
             cursor: hook.cursor,
             behind,
+            behind_exact,
             sent: hook.sent,
             last_sent_at: hook.last_sent_at,
             failing_since: failure.map(|failure| failure.since),
@@ -181,9 +185,8 @@ pub(super) fn rights(request: &HttpRequest) -> Rights {
     responses((status = 200, description = "All webhooks, ordered by name.", body = WebhooksBody)),
 )]
 pub(crate) async fn list(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpRequest) -> Result<HttpResponse, Problem> {
-    let all = hooks.all().await.map_err(|error| problem(&api, error))?;
-    let webhooks =
-        all.into_iter().filter(|status| rights(&request).cover(&status.hook)).map(|status| WebhookBody::new(status, None)).collect();
+    let all = hooks.all(rights(&request)).await.map_err(|error| problem(&api, error))?;
+    let webhooks = all.into_iter().map(|status| WebhookBody::new(status, None)).collect();
     Ok(HttpResponse::Ok().json(WebhooksBody { webhooks }))
 }
 
@@ -225,8 +228,18 @@ pub async fn put(
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
     let name = input::webhook(&request)?;
-    let spec = parse_spec(&read(&api, &request, payload).await?)?;
-    warnings::warn(&request, webhooks::filter_warnings(api.read.as_ref(), &spec).await?);
+    let spec = parse_spec(&body::read_definition(&request, payload, api.limits.bounds.body()).await?)?;
+    let mut found = Vec::new();
+    if let Some(condition) = &spec.condition {
+        let stored = match hooks.get(&name).await {
+            Ok(status) => status.hook.condition,
+            Err(HookError::NotFound) => None,
+            Err(error) => return Err(problem(&api, error)),
+        };
+        found.extend(mistakes::check_edited_condition("match", condition, stored.as_ref())?.iter().map(ToString::to_string));
+    }
+    found.extend(webhooks::filter_warnings(api.read.as_ref(), &spec).await?);
+    warnings::warn(&request, found);
     let (status, secret) = hooks.put(&name, spec, rights(&request)).await.map_err(|error| problem(&api, error))?;
     Ok(HttpResponse::Ok().json(WebhookBody::new(status, secret)))
 }

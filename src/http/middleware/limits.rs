@@ -14,6 +14,7 @@ use crate::util::clock;
 
 use super::auth::Caller;
 use crate::http::problem::Problem;
+use crate::http::request::body::BodyLimits;
 
 /// The configured limits.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,6 +49,13 @@ impl Default for Bounds {
     }
 }
 
+impl Bounds {
+    /// Returns the limits of a body that is not a bulk request.
+    pub(crate) fn body(&self) -> BodyLimits {
+        BodyLimits { max_bytes: self.body_max_bytes, timeout: self.body_timeout }
+    }
+}
+
 /// Runtime state that enforces [`Bounds`].
 pub struct Limits {
     pub bounds: Bounds,
@@ -56,6 +64,7 @@ pub struct Limits {
     pub(crate) event_batches: Gate,
     pub feeds: Gate,
     pub(crate) lookups: Gate,
+    pub(crate) lists: Gate,
     /// Anyone with a link can request a preview, so previews take none of the slots of `requests`.
     pub(crate) previews: Gate,
     /// One token bucket per key, by configuration index. Empty if there is no rate limit.
@@ -67,6 +76,8 @@ const BUCKETS_MIN: usize = 256;
 /// Analytics batches allowed per bulk request slot. They are much smaller, and every application server sends them.
 const EVENT_BATCHES_FACTOR: usize = 4;
 const LOOKUPS_MAX: usize = 16;
+/// Reading the largest list takes a core and a few hundred megabytes.
+const LISTS_MAX: usize = 2;
 
 impl Limits {
     /// Creates the state with all permits free and all buckets full.
@@ -80,6 +91,7 @@ impl Limits {
             event_batches: Gate::new("event_batches", bounds.batches_max.saturating_mul(EVENT_BATCHES_FACTOR)),
             feeds: Gate::new("feeds", bounds.feeds_max),
             lookups: Gate::new("lookups", LOOKUPS_MAX),
+            lists: Gate::new("lists", LISTS_MAX),
             previews: Gate::new("previews", bounds.requests_max),
             publishers: (0..if per_second == 0 { 0 } else { key_count.max(BUCKETS_MIN) }).map(|_| Mutex::new(full)).collect(),
             bounds,

@@ -8,13 +8,18 @@ use actix_web::http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, TR
 use actix_web::web;
 use bytes::{Bytes, BytesMut};
 use futures_util::StreamExt;
+use serde_json::value::RawValue;
 
 use crate::protocol::code::Code;
+use crate::util::json_text::minified;
 
 use crate::http::problem::Problem;
 
 /// Cap on the initial buffer size. Also used when there is no `Content-Length`.
 const FIRST_BUFFER_BYTES: usize = 64 * 1024;
+
+/// How much a definition may exceed the size limit because of its formatting.
+const FORMATTING_MAX_BYTES: usize = 1024 * 1024;
 
 /// Size limit and timeout for a body.
 #[derive(Clone, Copy, Debug)]
@@ -34,6 +39,20 @@ pub(crate) async fn read_json(request: &HttpRequest, payload: web::Payload, limi
         return Err(Problem::new(Code::BadRequest, "the body is UTF-16; hint: send JSON as UTF-8"));
     }
     Ok(body)
+}
+
+/// Reads a body that people keep in a file, such as a campaign, and minifies it. The size limits of the body and of its
+/// fields then apply to the content, and not to the indentation.
+pub(crate) async fn read_definition(request: &HttpRequest, payload: web::Payload, limits: BodyLimits) -> Result<Bytes, Problem> {
+    let body = read_json(request, payload, BodyLimits { max_bytes: limits.max_bytes + FORMATTING_MAX_BYTES, ..limits }).await?;
+    // A syntax error is reported here, while its line and column are those of the file.
+    let json: &RawValue =
+        serde_json::from_slice(&body).map_err(|error| Problem::new(Code::BadRequest, format!("the body is not JSON: {error}")))?;
+    let content = minified(json.get());
+    if content.len() > limits.max_bytes {
+        return Err(too_large(limits));
+    }
+    Ok(content.into())
 }
 
 /// Reads a body as it was sent, without checking its content type or encoding.

@@ -9,13 +9,14 @@ use serde_json::value::RawValue;
 use super::fields::{BodyError, Fields, new_id, text_of};
 use super::fingerprint::fingerprint;
 use super::publish::{NOT_BEFORE, NOT_BEFORE_LEAST, Purpose, engagement_of, not_before};
-use super::{experiment, targeting};
+use super::{experiment, mistakes, targeting};
 use crate::ledger::campaign::options::{CampaignOptions, OnRequest};
 use crate::ledger::campaign::{Audience, CampaignSpec, Change, Reached};
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{EngagementId, UserId, VariantId};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::protocol::kinds::Fault;
+use crate::util::json_text::minified;
 
 const DAY_MS: u64 = 24 * 3_600_000;
 /// How long a link is valid if its request has no `expires`.
@@ -172,6 +173,17 @@ pub(crate) fn inherit_tuning(body: &[u8], spec: &mut CampaignSpec, stored: &Camp
     }
 }
 
+/// Keeps a variant's stored payload if it differs only in formatting, which would otherwise count as an edit.
+pub(crate) fn inherit_formatting(spec: &mut CampaignSpec, stored: &CampaignSpec) {
+    for (variant, before) in spec.options.variants.iter_mut().zip(&stored.options.variants) {
+        if let (Some(payload), Some(before)) = (&mut variant.payload, &before.payload)
+            && payload.0 == minified(&String::from_utf8_lossy(&before.0))
+        {
+            payload.clone_from(before);
+        }
+    }
+}
+
 /// Returns whether the body has this field, even as `null`.
 pub(crate) fn has_field(body: &[u8], name: &str) -> bool {
     Fields::read(body, FIELDS).is_ok_and(|fields| fields.raw(name).is_some())
@@ -202,6 +214,8 @@ pub(super) fn audience_of(audience: &RawValue) -> Result<Audience, BodyError> {
     if let Some(condition) = Fields::read(audience.get().as_bytes(), &["match"]).ok().and_then(|fields| fields.raw("match")) {
         return targeting::audience_condition(condition).map(Audience::Match).map_err(|error| error.under("audience"));
     }
+    let hint = r#"use it once, with all of a tag's values in one list, or with all conditions in one "$and""#;
+    mistakes::check_keys("audience", audience.get(), hint)?;
     let bad = || BodyError::bad("audience", AUDIENCES);
     let audience: Value = serde_json::from_str(audience.get()).map_err(|_| bad())?;
     let object = audience.as_object().filter(|audience| audience.len() == 1).ok_or_else(bad)?;
@@ -293,9 +307,9 @@ pub(crate) struct FinishedUser {
     pub at: Result<Option<LedgerTime>, BodyError>,
 }
 
-/// Parses a request to mark users as finished no later than `latest`: each user, and whether to undo the import.
-pub(crate) fn finished(body: &[u8], latest: LedgerTime) -> Result<(Vec<Result<FinishedUser, BodyError>>, bool), BodyError> {
-    let fields = Fields::read(body, &["users", "undo"])?;
+/// Parses a request to mark users as finished no later than `latest`.
+pub(crate) fn finished(body: &[u8], latest: LedgerTime) -> Result<FinishedRequest, BodyError> {
+    let fields = Fields::read(body, &["users", "undo", "keep_later"])?;
     let read = |index: usize, item: &RawValue| {
         if !item.get().starts_with('{') {
             return Ok(FinishedUser { user: user_of(index, item)?, at: Ok(None) });
@@ -308,7 +322,16 @@ pub(crate) fn finished(body: &[u8], latest: LedgerTime) -> Result<(Vec<Result<Fi
         };
         Ok(FinishedUser { user: fields.id("user", UserId::parse).map_err(in_item)?, at: at.map_err(in_item) })
     };
-    Ok((each_user(&fields, read)?, fields.flag("undo")?))
+    let keeps_later = fields.value("keep_later").map(|_| fields.flag("keep_later")).transpose()?;
+    Ok(FinishedRequest { items: each_user(&fields, read)?, is_undo: fields.flag("undo")?, keeps_later })
+}
+
+/// The body of a request that marks users as finished.
+pub(crate) struct FinishedRequest {
+    pub items: Vec<Result<FinishedUser, BodyError>>,
+    pub is_undo: bool,
+    /// Whether a stored time stays if it is later. `None` if the caller has not decided.
+    pub keeps_later: Option<bool>,
 }
 
 fn each_user<T>(fields: &Fields<'_>, read: impl Fn(usize, &RawValue) -> T) -> Result<Vec<T>, BodyError> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::fields::{BodyError, Fields, text_of};
-use super::{campaign, targeting};
+use super::{campaign, mistakes, targeting};
 use crate::ledger::campaign::Audience;
 use crate::protocol::kinds::Fault;
 
@@ -23,9 +23,17 @@ pub(crate) struct EstimateRequest {
 /// Parses `{"audience":…, "percent":…}`.
 pub(crate) fn read(body: &[u8]) -> Result<EstimateRequest, BodyError> {
     let fields = Fields::read(body, &["audience", "percent"])?;
-    let audience = campaign::audience_of(fields.value("audience").ok_or_else(|| BodyError::bad("audience", "is required"))?)?;
+    let audience = audience(&fields)?;
     let rollout = fields.value("percent").map(targeting::rollout).transpose()?;
     Ok(EstimateRequest { warnings: targeting::audience_warnings(&audience), audience, rollout })
+}
+
+fn audience(fields: &Fields<'_>) -> Result<Audience, BodyError> {
+    let audience = campaign::audience_of(fields.value("audience").ok_or_else(|| BodyError::bad("audience", "is required"))?)?;
+    if let Audience::Match(condition) = &audience {
+        mistakes::check_condition("audience.match", condition)?;
+    }
+    Ok(audience)
 }
 
 /// The users to list.
@@ -39,7 +47,7 @@ pub(crate) struct UsersRequest {
 pub(crate) fn read_users(body: &[u8]) -> Result<UsersRequest, BodyError> {
     let fields = Fields::read(body, &["audience", "limit", "after"])?;
     Ok(UsersRequest {
-        audience: campaign::audience_of(fields.value("audience").ok_or_else(|| BodyError::bad("audience", "is required"))?)?,
+        audience: audience(&fields)?,
         limit: fields.integer("limit", 1..=100)?.and_then(|limit| usize::try_from(limit).ok()).unwrap_or(20),
         after: fields.text("after")?.map(String::from),
     })

@@ -263,7 +263,7 @@ impl<'de> Visitor<'de> for ObjectSeed {
             };
             let value = map.next_value::<&RawValue>()?;
             if object.values.iter().any(|(known, _)| known == name) {
-                object.rejected.get_or_insert_with(|| BodyError::bad(*name, "appears more than once"));
+                object.rejected.get_or_insert_with(|| BodyError::bad(*name, "appears more than once; hint: keep only one"));
             } else {
                 object.values.push((name, value));
             }

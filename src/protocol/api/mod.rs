@@ -11,6 +11,8 @@ pub(crate) mod publish;
 pub(crate) mod bulk;
 pub(crate) mod campaign;
 pub(crate) mod targeting;
+pub(crate) mod mistakes;
+mod operands;
 pub(crate) mod settings;
 pub(crate) mod topics;
 mod experiment;

@@ -23,6 +23,7 @@ use crate::protocol::kinds::{self, Fault};
 use super::fields::{BodyError, Fields};
 use super::fingerprint::fingerprint;
 use super::flow::{Flow, RequestedFlow};
+use super::mistakes;
 use super::targeting::condition_field;
 
 /// The fields of one item in a batch publish.
@@ -119,6 +120,9 @@ impl Publish {
         } else {
             let id = fields.id("id", EngagementId::parse)?;
             let (engagement, warnings) = engagement_of(fields, id, Purpose::Publish { window_length }, link_schemes)?;
+            if let Some(show_on) = &engagement.show_on {
+                mistakes::check_condition("show_on", show_on)?;
+            }
             Ok(Publish::Standard(Arc::new(engagement), RequestedFlow::read(fields)?, warnings))
         }
     }

@@ -6,6 +6,7 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::fields::{BodyError, Fields};
+use super::mistakes;
 use crate::ledger::campaign::team::{CAP_MAX, Cap, Retention, TeamSettings};
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::time::Millis;
@@ -34,6 +35,7 @@ pub(crate) fn period(text: &str) -> Result<Millis, BodyError> {
 }
 
 fn theme(theme: &RawValue) -> Result<Payload, BodyError> {
+    mistakes::check_keys("theme", theme.get(), mistakes::KEEP_ONE)?;
     let theme: Value = serde_json::from_str(theme.get()).map_err(|_| BodyError::bad("theme", "must be an object"))?;
     match theme_faults(&theme).into_iter().next() {
         Some(fault) => Err(BodyError::bad(fault.field, fault.must)),

@@ -7,6 +7,7 @@ use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 
 use super::fields::{BodyError, Fields, text_of};
+use super::mistakes;
 use crate::ledger::campaign::options::ROLLOUT_ALL;
 use crate::ledger::campaign::{Audience, CampaignSpec};
 use crate::ledger::model::ids::{EventId, EventName};
@@ -78,10 +79,12 @@ pub(super) fn audience_condition(condition: &RawValue) -> Result<Condition, Body
 pub(crate) fn condition_parameter(text: &str) -> Result<Condition, BodyError> {
     let must = |error| format!(r#"must be JSON, such as {{"plan":"pro"}}: {error}; hint: percent-encode it in the URL"#);
     let condition = serde_json::from_str(text).map_err(|error: serde_json::Error| BodyError::bad("match", must(error)))?;
-    condition_field("match", condition, CONDITION_MAX_BYTES, Condition::parse_filter)
+    let condition = condition_field("match", condition, CONDITION_MAX_BYTES, Condition::parse_filter)?;
+    mistakes::check_condition("match", &condition)?;
+    Ok(condition)
 }
 
-/// Parses the condition in the field `name`.
+/// Parses the condition in the field `name`. The caller checks it for [`mistakes`], which an edit may keep.
 pub(super) fn condition_field(
     name: &str,
     condition: &RawValue,

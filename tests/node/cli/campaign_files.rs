@@ -37,6 +37,27 @@ fn put_launches_a_draft_only_if_its_file_asks_for_that() {
 }
 
 #[test]
+fn repeated_key_in_a_file_or_an_option_changes_nothing() {
+    let (node, directory) = (dedicated(&[]), tempfile::tempdir().unwrap());
+    campaign(&node, &["put", "news", "--payload", "1", "--listed", "--draft"]);
+    let assert_rejected = |arguments: &[&str], path: &str| {
+        let output = try_campaign(&node, arguments);
+        assert!(output.code != 0 && output.stderr.contains(&format!("`{path}` appears more than once")), "{}", output.stderr);
+    };
+    let file = directory.path().join("news.json");
+    let range = r#"{"seats": {"$gt": 5}, "seats": {"$lt": 50}}"#;
+    for (audience, path) in
+        [(r#""listed", "audience": "everyone""#.to_owned(), "audience"), (format!(r#"{{"match": {range}}}"#), "audience.match.seats")]
+    {
+        std::fs::write(&file, format!(r#"{{"engagement": {{"payload": 1}}, "audience": {audience}}}"#)).unwrap();
+        assert_rejected(&["put", "news", "--file", file.to_str().unwrap()], path);
+        assert_rejected(&["apply", directory.path().to_str().unwrap()], path);
+    }
+    assert_rejected(&["put", "news", "--payload", "1", "--match", range], "seats");
+    assert_eq!(status(&node, "news")["revision"], 1);
+}
+
+#[test]
 fn files_move_campaigns_between_clusters() {
     let (staging, production, directory) = (dedicated(&[]), dedicated(&[]), tempfile::tempdir().unwrap());
     let dir = directory.path().to_str().unwrap();

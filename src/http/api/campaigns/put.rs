@@ -9,8 +9,8 @@ use crate::ledger::campaign::{Campaign, CampaignSpec, CampaignState, Change, Fix
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
-use crate::protocol::api::campaign;
 use crate::protocol::api::fields::BodyError;
+use crate::protocol::api::{campaign, mistakes};
 use crate::protocol::code::Code;
 use crate::protocol::kinds::is_built_in;
 use crate::protocol::kinds::languages::{CountryCode, Languages};
@@ -22,11 +22,12 @@ use super::bodies::CampaignBody;
 use super::definition::Definition;
 use super::history::{entity_tag, precondition};
 use super::put_warnings::PutWarnings;
+use super::to_problem;
 use super::view_warnings::payloads_of;
-use super::{Size, read, to_problem};
 use crate::http::middleware::audit;
 use crate::http::middleware::auth::Caller;
 use crate::http::problem::Problem;
+use crate::http::request::body;
 use crate::http::request::input::{self, Run};
 use crate::http::spec::openapi::schemas;
 use crate::http::state::Api;
@@ -63,15 +64,21 @@ pub async fn put(
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
     let (id, run, precondition) = (input::campaign(&request)?, Run::read(&request)?, precondition(&request)?);
-    let body = read(&api, &request, payload, Size::One).await?;
-    let (mut spec, faults) = campaign::read(&body, &id, &api.link_schemes)?;
+    let body = body::read_definition(&request, payload, api.limits.bounds.body()).await?;
+    let (mut spec, mut faults) = campaign::read(&body, &id, &api.link_schemes)?;
     let before = match campaigns.get(&id).await {
         Err(CampaignError::NotFound) => None,
         before => Some(before.map_err(|error| to_problem(&api, error))?),
     };
     let edited = before.as_ref().filter(|before| !before.campaign.is_deleted());
-    check_country_codes(&spec, edited.map(|before| before.campaign.spec()))?;
+    let stored = edited.map(|before| before.campaign.spec());
+    check_country_codes(&spec, stored)?;
+    for mistake in mistakes::check_campaign(&spec, stored)? {
+        faults.retain(|fault| fault.field != mistake.field);
+        faults.push(mistake);
+    }
     if let Some(before) = edited {
+        campaign::inherit_formatting(&mut spec, before.campaign.spec());
         campaign::inherit_tuning(&body, &mut spec, before.campaign.spec());
         check_restart(&body, &before.campaign, &spec)
             .map_err(|problem| if run == Run::Dry { problem.with("dry_run", true) } else { problem })?;

@@ -66,7 +66,7 @@ fn is_digits(text: &str) -> bool {
 
 /// Like [`date_ms`], and also accepts what databases and other languages print: a time without seconds, an offset
 /// without minutes or after a space, and a trailing ` UTC`.
-pub(super) fn instant_ms(text: &str) -> Option<i64> {
+pub(crate) fn instant_ms(text: &str) -> Option<i64> {
     date_ms(text).or_else(|| {
         let text = text.trim();
         let (date, time) = text.strip_suffix(" UTC").unwrap_or(text).split_at_checked("2000-01-01".len())?;

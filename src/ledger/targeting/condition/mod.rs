@@ -29,7 +29,7 @@ use super::attributes::{Scalar, Value};
 use super::number::Number;
 use crate::ledger::model::{EngagementId, LedgerTime, Millis, Version};
 
-pub(crate) use self::formats::fold_case;
+pub(crate) use self::formats::{fold_case, instant_ms};
 pub(crate) use self::inputs::Comparison;
 pub use self::inputs::Inputs;
 pub(crate) use self::parse::{CONDITION_MAX_BYTES, ConditionError};

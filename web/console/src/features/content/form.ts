@@ -1,6 +1,6 @@
 import type { Engagement } from "@/api/types";
 import { plural } from "@/lib/format";
-import { isObject, isSameJson, parseExactJson } from "@/lib/json";
+import { isObject, isSameJson, parseWrittenJson } from "@/lib/json";
 import type { Problem } from "@/ui/Field";
 import { checkTheme } from "./appearance/theme";
 import { at, bindPayload, optionalObject, PAYLOAD_PATH, patch } from "./binding";
@@ -35,7 +35,7 @@ export function toContentForm({ payload, steps, settle_on }: Engagement): Conten
 
 export function parseContent({ content }: ContentForm): { payload?: unknown; error?: string } {
   try {
-    return { payload: typeof content === "string" ? parseExactJson(content) : content };
+    return { payload: typeof content === "string" ? parseWrittenJson(content) : content };
   } catch (error) {
     return { error: `The payload is not valid JSON: ${error instanceof Error ? error.message : error}` };
   }

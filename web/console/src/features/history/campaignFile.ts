@@ -3,9 +3,10 @@
 import { fetchDefinition } from "@/api/campaigns";
 import type { Definition } from "@/api/types";
 import { readTextFile, saveFile } from "@/lib/files";
-import { isObject, parseExactJson } from "@/lib/json";
+import { isObject, parseWrittenJson } from "@/lib/json";
 
 const FILE_BYTES_MAX = 1_000_000;
+const REPEATED_KEY_FIX = 'Keep only one, or give each test of a condition its own object, as in {"$and": [{…}, {…}]}.';
 
 export function toFileName(id: string): string {
   return `${id.replace(/^\.|[%/\\:*?"<>|]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`)}.json`;
@@ -19,7 +20,7 @@ export async function downloadCampaign(id: string): Promise<void> {
 /** Checks only the outline of the file. Validate the result with a dry run before displaying it. */
 export async function readCampaignFile(file: File): Promise<Definition> {
   try {
-    const value = parseExactJson(await readTextFile(file, FILE_BYTES_MAX));
+    const value = parseWrittenJson(await readTextFile(file, FILE_BYTES_MAX), REPEATED_KEY_FIX);
     if (isObject(value) && isObject(value.engagement)) return value as Definition;
   } catch (error) {
     throw error instanceof SyntaxError ? new Error(`${file.name} is not valid JSON: ${error.message}`) : error;

@@ -2,6 +2,7 @@
 
 import { api, bodyOf } from "@/api/client";
 import type { Schemas } from "@/api/types";
+import { COMBINE_TESTS, parseWrittenJson } from "@/lib/json";
 import type { Webhook } from "./queries";
 
 export const CHAT_SERVICES = { slack: "Slack", teams: "Microsoft Teams" };
@@ -20,9 +21,9 @@ export function urlHint(format: ChatFormat | "", stored?: Webhook): string | und
 
 export function parseMatch(text: string): Schemas["Webhook"]["match"] {
   try {
-    return text.trim() ? JSON.parse(text) : undefined;
-  } catch {
-    throw new Error("The answer condition is not valid JSON.");
+    return text.trim() ? (parseWrittenJson(text, COMBINE_TESTS) as Schemas["Webhook"]["match"]) : undefined;
+  } catch (error) {
+    throw error instanceof SyntaxError ? new Error("The answer condition is not valid JSON.") : error;
   }
 }
 

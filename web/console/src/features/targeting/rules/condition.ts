@@ -1,7 +1,7 @@
 // The state of a rule builder, and its conversion to and from a condition.
 
 import type { Schemas } from "@/api/types";
-import { isObject, parseExactJson } from "@/lib/json";
+import { COMBINE_TESTS, isObject, parseWrittenJson } from "@/lib/json";
 import type { Problem } from "@/ui/Field";
 import { parseList, quote, tryParse } from "../values";
 import { buildFollowUp, type FollowUp, readFollowUp } from "./followUp";
@@ -90,7 +90,7 @@ function parseName(rule: Rule): string {
 }
 
 function parseCondition(json: string): Condition {
-  const condition = parseExactJson(json.trim() || "{}");
+  const condition = parseWrittenJson(json.trim() || "{}", COMBINE_TESTS);
   if (!isObject(condition)) throw new Error('Enter a JSON object, such as {"plan": "pro"}.');
   return condition;
 }
