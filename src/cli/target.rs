@@ -81,6 +81,8 @@ pub(super) enum Permission {
     Read,
     ManageCampaigns,
     Edit,
+    /// An editor may reset only campaigns, so that key is the last choice.
+    Reset,
     /// Every role may view campaigns and attributes.
     AnyRole,
     Admin,
@@ -94,6 +96,7 @@ impl Permission {
             Permission::Read => &[Role::Read, Role::Editor, Role::Admin],
             Permission::ManageCampaigns => &[Role::Editor, Role::Publish, Role::Admin],
             Permission::Edit => &[Role::Editor, Role::Admin],
+            Permission::Reset => &[Role::Publish, Role::Admin, Role::Editor],
             Permission::AnyRole => &[Role::Read, Role::Editor, Role::Publish, Role::Admin],
             Permission::Admin => &[Role::Admin],
         }

@@ -176,6 +176,14 @@ impl Api {
         self.json(self.request(Method::DELETE, &engagement_path(user, id))).await
     }
 
+    /// Lets a user get an engagement again: `POST /v1/users/{user}/engagements/{id}/reset`. Stored responses are kept.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`] if the request fails.
+    pub async fn reset(&self, user: &str, id: &str) -> Result<(), ApiError> {
+        self.send(self.request(Method::POST, &format!("{}/reset", engagement_path(user, id)))).await.map(drop)
+    }
+
     /// Returns a user's status: `GET /v1/users/{user}`.
     ///
     /// # Errors

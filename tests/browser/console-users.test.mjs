@@ -67,7 +67,7 @@ test("a read key finds a user's attributes, answers and explanations", async (t)
   await press(page.getByText("Devices and technical details"));
   await expectText(page.getByRole("table", { name: "Devices" }), "phone n1 Yes");
   await expectText(region(page, "Deliveries"), "welcome Offered On phone");
-  assert.equal(await page.getByRole("button", { name: /Export|Erase|Withdraw/ }).count(), 0);
+  assert.equal(await page.getByRole("button", { name: /Export|Erase|Withdraw|Reset/ }).count(), 0);
   await expectText(region(page, "Answers"), /Quarterly NPS.*Would you recommend us\? 9/);
   await expectText(region(page, "Answers"), MARKUP);
   await checkPage(page, "user");
@@ -113,7 +113,34 @@ test("an estimate links to a user, whose page has running campaigns first and pl
   const campaigns = region(tab, "Campaigns");
   await expectText(campaigns, /Apology.*Upgrade survey.*Quarterly NPS.*Red team Draft/);
   await expectText(campaigns, "No answer to “Would you recommend us?” in “Quarterly NPS” is remembered for this user");
-  await expectText(campaigns, "Login details are checked only while the user is connected");
+  await expectText(campaigns, /Upgrade survey User offline The audience tests plan, .* Login details cannot be checked/);
+});
+
+test("a user's page reports an unchecked login detail, the last connection, and the result of an ended campaign", async (t) => {
+  await putCampaign(node.api, "past", SURVEY, { name: "Past", audience: { tags: { tier: "gold" } } });
+  people.setTags("flo", { tier: "gold" });
+  await people.answer("flo", "past", 2, { nps: 9 });
+  people.disconnect("flo");
+  await node.api.call("PATCH", "/v1/campaigns/past", { body: { ended: true } });
+  await until("flo is offline", async () => (await node.api.user("flo")).devices.every((device) => device.lease_until));
+  await putCampaign(node.api, "gold", SURVEY, { name: "Gold", audience: { tags: { tier: "gold" } } });
+  t.after(() => Promise.all(["past", "gold"].map((id) => node.api.call("DELETE", `/v1/campaigns/${id}`))));
+  const campaigns = region(await openAsAdmin(t, "flo"), "Campaigns");
+  await expectText(campaigns, /Gold User offline The audience tests the login detail tier\. Login details cannot be checked[^.]*\. The user was last connected at most/);
+  await expectText(campaigns, "Past Ended The campaign has ended. The user completed it");
+});
+
+test("an editor resets a completed survey, and its response stays", async (t) => {
+  await people.answer("rita", "nps", 2, { nps: 3 });
+  const page = await openConsole(t, browser, node, { path: "/users/rita" });
+  await press(button(page, "Reset Quarterly NPS"));
+  await expectText(page.getByRole("dialog"), "A stored response stays in the results");
+  await checkPage(page, "user-reset");
+  await press(button(page, "Reset campaign"));
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+  await expectText(region(page, "Campaigns"), /Quarterly NPS (Open|Waiting|User offline)/);
+  assert.equal(await button(page, "Reset Quarterly NPS").count(), 0);
+  await expectText(region(page, "Answers"), /Would you recommend us\? 3/);
 });
 
 test("an admin pages through deliveries, withdraws one and reads its timeline", async (t) => {

@@ -12,7 +12,7 @@ import { Routes, Schemas, fetchDocument } from "./lib/documents.mjs";
 import { startNode } from "./lib/node.mjs";
 import { startNodeWithProvider } from "./lib/oidc-provider.mjs";
 import { counters } from "./lib/series.mjs";
-import { READ_KEY, PUBLISH_KEY, token } from "./lib/tokens.mjs";
+import { EDITOR_KEY, READ_KEY, PUBLISH_KEY, token } from "./lib/tokens.mjs";
 import { until } from "./lib/wait.mjs";
 
 const PREVIEW = "GET /s/api/preview";
@@ -67,6 +67,8 @@ const GOOD = {
   "POST /v1/campaigns/{id}/links": { body: { users: ["ann"] } },
   "POST /v1/campaigns/{id}/users": { body: { users: ["ann"] } },
   "POST /v1/campaigns/{id}/finished": { body: { users: ["ann"] } },
+  "POST /v1/lists/read": { body: "ann", headers: { "content-type": "text/csv" } },
+  "POST /v1/lists/known": { body: { users: ["ann"] } },
   "GET /v1/campaigns/{id}/definition": {},
   "GET /v1/campaigns/{id}/revisions": {},
   "GET /v1/campaigns/{id}/answers": {},
@@ -177,6 +179,7 @@ test("what readers and operators are answered is as described", async () => {
   await ask("GET /v1/users/{user}/engagements/{id}", { id: "%00" }, 400);
   await ask("POST /v1/users/{user}/engagements/{id}/reset", {}, 200);
   await ask("POST /v1/users/{user}/engagements/{id}/reset", { id: "%00" }, 400);
+  await ask("POST /v1/users/{user}/engagements/{id}/reset", { id: "nothing", key: EDITOR_KEY }, 404);
   await ask("DELETE /v1/users/{user}/engagements/{id}", { id: "y" }, 200);
   await ask("DELETE /v1/users/{user}/engagements/{id}", { id: "nothing" }, 404);
   await ask("DELETE /v1/users/{user}/engagements/{id}", { id: "%00" }, 400);
@@ -280,6 +283,15 @@ test("what is told of campaigns is as described", async () => {
     await ask(route, { id: "nps", body: { users: [large] } }, 413);
     await ask(route, { id: "nps", body: { users: [] }, headers: csv }, 415);
   }
+  await ask(listRoutes[1], { id: "nps", body: { users: ["gil"] }, query: "?dry_run=true" }, 200);
+  const readList = "POST /v1/lists/read";
+  await ask(readList, { body: "user_id,date\nann,2024-12-03\nbob,soon", headers: csv, query: "?purpose=finished" }, 200);
+  await ask(readList, { body: "user_id,done\nann,yes\nbob,no", headers: csv, query: "?purpose=finished" }, 200);
+  await ask(readList, { body: "ann", headers: csv, query: "?purpose=other" }, 400);
+  await ask("POST /v1/lists/known", { body: { users: ["gil"] } }, 200);
+  await ask("POST /v1/lists/known", { body: { users: 5 } }, 400);
+  await ask("POST /v1/lists/known", { body: { users: Array(10_001).fill("gil") } }, 413);
+  await ask("POST /v1/lists/known", { body: {}, headers: csv }, 415);
   await ask("GET /v1/campaigns", {}, 200);
   await ask("GET /v1/campaigns", { query: "?archived=maybe" }, 400);
   for (const route of ["GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions", "GET /v1/campaigns/{id}/answers", "GET /v1/campaigns/{id}/responses", "GET /v1/campaigns/{id}/summary", "GET /v1/campaigns/{id}/experiment", "GET /v1/campaigns/{id}/assignments"]) {
@@ -622,6 +634,16 @@ test("a nearly full ledger and an unknown backup cut are rejected as described",
   } finally {
     await small.remove();
   }
+});
+
+test("a list that is too large is rejected before it is sent", async () => {
+  const headers = { authorization: `Bearer ${PUBLISH_KEY}`, "content-length": 20_000_001 };
+  const asked = request(`${node.url}/v1/lists/read`, { method: "POST", headers });
+  const response = await new Promise((resolve, reject) => asked.on("response", resolve).on("error", reject).flushHeaders());
+  const body = JSON.parse(await textOf(response));
+  asked.destroy();
+  assert.equal(response.statusCode, 413);
+  routes.judge("POST /v1/lists/read", { status: 413, headers: new Headers(response.headers), body });
 });
 
 test("no counter came that was not there from the start", async () => {

@@ -3,6 +3,7 @@
 pub(super) mod publish;
 pub(super) mod user;
 mod user_erase;
+mod user_reset;
 pub(super) mod audience;
 pub(super) mod audit;
 pub(super) mod settings;

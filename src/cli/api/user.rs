@@ -1,9 +1,10 @@
-//! `engage user`: reads and sets attributes, sends events, explains which campaigns a user gets, and erases users.
+//! `engage user`: reads and sets attributes, sends events, explains which campaigns a user gets, and resets and erases users.
 
 use clap::{Args, Subcommand};
 use serde_json::{Map, Value};
 
 use super::user_erase::Erase;
+use super::user_reset::Reset;
 use crate::cli::target::{Permission, Target};
 use crate::cli::{escape, output, value_parsers};
 use crate::client::Track;
@@ -22,6 +23,8 @@ enum UserVerb {
     Track(TrackEvent),
     /// Show why each campaign is or is not shown to a user
     Explain(UserArgs),
+    /// Let a user get a campaign or a published engagement again; stored responses are kept
+    Reset(Reset),
     /// Erase users with all their data and responses
     Erase(Erase),
 }
@@ -41,7 +44,7 @@ struct UserArgs {
 #[derive(Debug, Args)]
 struct Attributes {
     /// Merge this object into the attributes, such as '{"plan":"pro","seats":12}'; null removes an attribute
-    #[arg(long, value_name = "JSON", value_parser = value_parsers::object)]
+    #[arg(long, value_name = "JSON", value_parser = value_parsers::user_data)]
     set: Option<Map<String, Value>>,
     #[command(flatten)]
     args: UserArgs,
@@ -55,7 +58,7 @@ struct TrackEvent {
     #[arg(value_parser = value_parsers::text)]
     event: String,
     /// Properties of the event, such as '{"total":80}'
-    #[arg(long, value_name = "JSON", value_parser = value_parsers::object)]
+    #[arg(long, value_name = "JSON", value_parser = value_parsers::user_data)]
     properties: Option<Map<String, Value>>,
     /// Event ID that makes retries safe; the same event and ID count once within 24 hours
     #[arg(long, allow_hyphen_values = true, value_parser = value_parsers::text)]
@@ -68,6 +71,7 @@ impl Users {
             UserVerb::Attributes(attributes) => attributes.run().await,
             UserVerb::Track(track) => track.run().await,
             UserVerb::Explain(args) => explain(args).await,
+            UserVerb::Reset(reset) => reset.run().await,
             UserVerb::Erase(erase) => erase.run().await,
         }
     }

@@ -5,6 +5,7 @@ use actix_web::{HttpRequest, HttpResponse, web};
 
 use super::delivery_responses::raw_json;
 use super::responses::{WasReset, WasSignedOut};
+use crate::config::Role;
 use crate::http::clients::edge::ClientEdge;
 use crate::http::request::body;
 use crate::ledger::Command;
@@ -15,17 +16,19 @@ use crate::ledger::model::view::{DeliveryView, DeviceView, EngagementView, UserV
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::protocol::api::fields::{BodyError, Fields};
 use crate::protocol::code::Code;
-use crate::services::campaigns::Campaigns;
+use crate::services::campaigns::{CampaignError, Campaigns};
 use crate::services::merges::Merges;
 use crate::session::messages::LinkRevocation;
 use crate::util::clock;
 
+use super::campaigns::to_problem;
 use super::delivery_responses::{Deliveries, DeliveryBody, EngagementBody, Event};
 use super::engagement_history;
 use super::merge;
 use super::responses::{Buffered, DeviceBody, UserBody, WindowBody, Withdrawn};
 use super::user_export;
-use crate::http::middleware::warnings;
+use crate::http::middleware::auth::Caller;
+use crate::http::middleware::{audit, warnings};
 use crate::http::problem::Problem;
 use crate::http::request::input::{self, Query};
 use crate::http::spec::openapi::schemas;
@@ -231,20 +234,43 @@ pub async fn withdraw(api: web::Data<Api>, request: HttpRequest) -> Result<HttpR
 ///
 /// Allows the engagement to be shown to the user again, for example during testing or to repeat a survey. Open
 /// deliveries end as `withdrawn` with reason `reset`, and settled deliveries are cleared. The next publish of this ID
-/// counts as new. Idempotent.
+/// counts as new. Stored responses are kept. An editor can reset only a campaign. Idempotent.
 ///
 /// If nothing was open, the reset's `withdrawn` outcome has a null `window`.
 #[utoipa::path(
     post, path = "/v1/users/{user}/engagements/{id}/reset", tag = "publish", operation_id = "reset",
     params(schemas::EngagementPath),
-    responses((status = 200, description = "The engagement can be shown again.", body = WasReset)),
+    responses(
+        (status = 200, description = "The engagement can be shown again.", body = WasReset),
+        (status = 404, description = "`not_found`: the caller is an editor, and the ID is not that of a campaign."),
+    ),
 )]
-pub(crate) async fn reset(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
+pub(crate) async fn reset(
+    api: web::Data<Api>,
+    campaigns: web::Data<Campaigns>,
+    caller: Caller,
+    request: HttpRequest,
+    payload: web::Payload,
+) -> Result<HttpResponse, Problem> {
     let (user, id) = (input::user(&request)?, input::engagement(&request)?);
     let bounds = &api.limits.bounds;
     let bound = body::BodyLimits { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout };
     // This route has no fields. Reject any that are sent, because the caller expects them to have an effect.
     Fields::read(&body::read_json_or_nothing(&request, payload, bound).await?, &[])?;
+    // A reset also withdraws, and an editor must not withdraw what the backend has published.
+    if caller.role == Role::Editor {
+        match campaigns.settings(&id).await {
+            Ok(campaign) if !campaign.is_deleted() => {}
+            Ok(_) | Err(CampaignError::NotFound) => {
+                return Err(Problem::new(Code::NotFound, format!("there is no campaign `{id}`, and an editor can reset only a campaign")));
+            }
+            Err(error) => return Err(to_problem(&api, error)),
+        }
+    }
+    // A backend's resets are routine, and would push everything else out of the audit log.
+    if caller.role != Role::Publish {
+        audit::set_action(&request, "user.reset");
+    }
     match api.call(Command::Reset { user: user.clone(), id: id.clone() }).await?.reply {
         Reply::Done => Ok(HttpResponse::Ok().json(WasReset { user, id, status: "reset" })),
         _ => Err(Problem::new(Code::Internal, "unexpected ledger reply to a reset")),

@@ -77,6 +77,8 @@ async fn role_permissions_match_documentation() {
         "POST /v1/campaigns/{id}/launch",
         "POST /v1/campaigns/{id}/users",
         "POST /v1/campaigns/{id}/finished",
+        "POST /v1/lists/read",
+        "POST /v1/lists/known",
         "POST /v1/campaigns/{id}/test",
         "POST /v1/users/{user}/picker",
         "GET /v1/users/{user}/picker",
@@ -93,7 +95,7 @@ async fn role_permissions_match_documentation() {
         "GET /v1/settings",
         "PUT /v1/settings",
     ];
-    assert_eq!(may(Role::Editor), [&topics[1..], &of_editors, &only_editors].concat());
+    assert_eq!(may(Role::Editor), [&writes[2..3], &topics[1..], &of_editors, &only_editors].concat());
     let targeting = [
         "GET /v1/users/{user}/attributes",
         "PATCH /v1/users/{user}/attributes",
@@ -115,9 +117,9 @@ async fn role_permissions_match_documentation() {
             &campaigns,
             &of_editors[..3],
             &history,
-            &of_editors[3..6],
+            &of_editors[3..8],
             &["POST /v1/campaigns/{id}/links"],
-            &of_editors[6..],
+            &of_editors[8..],
             &key
         ]
         .concat()

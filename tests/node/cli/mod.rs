@@ -3,6 +3,7 @@
 mod checks;
 mod histories;
 mod commands;
+mod reset;
 mod results;
 mod campaign_files;
 mod archive;

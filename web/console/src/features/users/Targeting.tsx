@@ -12,6 +12,7 @@ import { Card, Loaded } from "@/ui/Page";
 import { type Column, Table } from "@/ui/Table";
 import { userAttributesQuery, useUserQuery } from "./queries";
 import { quotedIds, rewordReason } from "./reasons";
+import { useReset } from "./useReset";
 
 const REASONS: Record<Schemas["ExplainReason"], { label: string; tone?: Tone }> = {
   draft: { label: "Draft" },
@@ -81,14 +82,15 @@ export function Explanations({ user }: { user: string }): ReactNode {
   const query = useUserQuery(user, "campaigns", (request) => api.GET("/v1/users/{user}/campaigns", request));
   const campaigns = query.data?.campaigns ?? [];
   const rows = campaigns.toSorted((a, b) => NOT_RUNNING.indexOf(a.reason) - NOT_RUNNING.indexOf(b.reason));
+  const reset = useReset(user, rows);
+  const columns = [...CAMPAIGN_COLUMNS, reset.column];
   const empty = "There are no campaigns.";
   return (
     <Card title="Campaigns" description="Why each campaign is or is not shown to this user.">
       <Loaded query={query}>
-        {() => (
-          <CardTable label="Campaigns" columns={CAMPAIGN_COLUMNS} rows={rows} rowKey={({ id }) => id} empty={empty} />
-        )}
+        {() => <CardTable label="Campaigns" columns={columns} rows={rows} rowKey={({ id }) => id} empty={empty} />}
       </Loaded>
+      {reset.dialog}
     </Card>
   );
 }
