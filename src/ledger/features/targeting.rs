@@ -66,6 +66,11 @@ impl Targeting {
         self.event_values.is_empty() && self.active_at == LedgerTime(0)
     }
 
+    /// Returns about when the user last connected or caused an event, if that is recorded.
+    pub(crate) fn last_active_at(&self) -> Option<LedgerTime> {
+        (self.active_at > LedgerTime(0)).then_some(self.active_at)
+    }
+
     pub(crate) fn retention(&self) -> Millis {
         if self.is_anonymous { ANONYMOUS_RETENTION } else { RETENTION }
     }

@@ -6,12 +6,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::recollect::{self, Encounter};
 use super::views;
 use crate::ledger::campaign::registry::{Presence, StoredCampaign};
 use crate::ledger::campaign::{Audience, Campaign, CampaignEnd, CampaignState};
 use crate::ledger::capacity::Capacity;
 use crate::ledger::features::imports::Import;
 use crate::ledger::features::selection::{Criteria, Exclusion, Subject};
+use crate::ledger::features::targeting::Targeting;
 use crate::ledger::features::triggers::Stage;
 use crate::ledger::features::{cap, deliveries, experiments};
 use crate::ledger::ledger::Ledger;
@@ -67,9 +69,8 @@ pub struct Explanation {
 
 type Finding = (Cause, Cow<'static, str>);
 
-const TAGS_UNKNOWN: &str = "Token tags are checked only while the user is connected";
+const TAGS_UNKNOWN: &str = "Token tags cannot be checked while the user is offline";
 const IMPORTED: &str = "an import marks the user as having finished it elsewhere";
-const NOT_CONNECTED: Finding = (Cause::Offline, Cow::Borrowed("the user is not connected"));
 const STORE_FULL: Finding = (Cause::Storage, Cow::Borrowed("the response store is full, so the campaign is not offered to more users"));
 const NO_ROOM_FOR_VISITORS: Finding =
     (Cause::Storage, Cow::Borrowed("the user is a visitor, and the ledger or the response store is half full"));
@@ -108,8 +109,11 @@ impl Inquiry<'_> {
     fn find(&self, stored: &StoredCampaign) -> Finding {
         let campaign = &stored.snapshot.campaign;
         let storage = || self.ledger.campaigns.is_blocked(stored).then_some(STORE_FULL);
-        if let Some(finding) = self.not_running(campaign) {
-            return finding;
+        if let Some((cause, detail)) = self.not_running(campaign) {
+            return match self.past(campaign) {
+                Some(past) => (cause, format!("{detail}. {past}").into()),
+                None => (cause, detail),
+            };
         }
         if let Some(finding) = self.abandoned(campaign) {
             return finding;
@@ -118,7 +122,7 @@ impl Inquiry<'_> {
             let storage = storage().filter(|_| delivery.state == State::Queued);
             let finding = storage.or_else(|| self.withheld(campaign, delivery));
             let device = || self.no_matching_device(campaign).filter(|_| delivery.holders().is_empty());
-            return finding.or_else(device).unwrap_or_else(|| self.open(delivery));
+            return finding.or_else(device).unwrap_or_else(|| self.open(campaign, delivery));
         }
         if experiments::is_in_control(&self.user.participations, campaign) {
             return (Cause::Control, "the user is in the control group, which is offered nothing".into());
@@ -129,7 +133,7 @@ impl Inquiry<'_> {
             _ if self.ledger.capacity() == Capacity::Full => LEDGER_FULL,
             _ if self.ledger.campaigns.is_blocked_for(campaign.id(), &self.subject) => NO_ROOM_FOR_VISITORS,
             _ if self.subject.is_visitor && !self.ledger.has_room_for_visitor() => NO_ROOM_FOR_VISITORS,
-            Presence::Offline => NOT_CONNECTED,
+            Presence::Offline => self.offline(campaign),
             Presence::Connected if !campaign.spec().options.variants.is_empty() => {
                 (Cause::Open, "the user matches and gets a variant by the next page view".into())
             }
@@ -151,6 +155,49 @@ impl Inquiry<'_> {
         })
     }
 
+    /// Describes whether the user saw or finished a campaign that is not running.
+    fn past(&self, campaign: &Campaign) -> Option<String> {
+        if !campaign.keeps_user_state() {
+            return Some("Who saw it is no longer stored, but any answers are among the user's responses".to_owned());
+        }
+        let past = match Encounter::furthest(self.user, campaign) {
+            Some(Encounter::Completed(at)) => return Some(format!("The user completed it {} ago", self.since(at))),
+            Some(Encounter::Dismissed(at)) => return Some(format!("The user dismissed it {} ago", self.since(at))),
+            Some(Encounter::Undone) => "The user saw it, and the result was then reset or deleted",
+            Some(Encounter::Seen) => "The user saw it, but did not finish it",
+            Some(Encounter::Offered) => "It was offered to the user, but no device showed it",
+            None if campaign.state(self.subject.at) != CampaignState::Ended => return None,
+            None if experiments::is_in_control(&self.user.participations, campaign) => "The user was in the control group",
+            None if campaign.spec().engagement.is_forever => "The user did not see it, or its record was reset",
+            None => "No record shows that the user saw it, but records of this campaign expire with its window",
+        };
+        Some(past.to_owned())
+    }
+
+    /// Describes an offline user whom nothing else excludes.
+    fn offline(&self, campaign: &Campaign) -> Finding {
+        let mut detail = self.unchecked_audience(campaign).unwrap_or_else(|| "the user is not connected".to_owned());
+        let connected_since = recollect::connected_since(self.user);
+        let active_at = self.user.targeting().and_then(Targeting::last_active_at);
+        if let Some(at) = active_at.filter(|_| active_at > connected_since) {
+            detail += &format!(". The user last connected or caused an event at most {} ago", self.since(at));
+        } else if let Some(at) = connected_since {
+            detail += &format!(". The user was last connected at most {} ago", self.since(at));
+        }
+        (Cause::Offline, detail.into())
+    }
+
+    /// Describes a test of the audience that only the user's next token can decide.
+    fn unchecked_audience(&self, campaign: &Campaign) -> Option<String> {
+        let tested = match &campaign.spec().audience {
+            _ if self.subject.presence == Presence::Connected => return None,
+            Audience::Tags(required) => format!("the token tag {}", required.keys().next()?),
+            Audience::Match(condition) => format!("{}, which is not a stored attribute", condition.undecided_name(self.subject.inputs())?),
+            Audience::Everyone | Audience::Listed => return None,
+        };
+        Some(format!("the audience tests {tested}. {TAGS_UNKNOWN}"))
+    }
+
     /// Describes a delivery that only a request has opened, and whose device has left.
     fn abandoned(&self, campaign: &Campaign) -> Option<Finding> {
         let delivery = self.user.buffer.of(campaign.id()).find(|delivery| delivery.is_on_demand() && delivery.holders().is_empty())?;
@@ -166,7 +213,7 @@ impl Inquiry<'_> {
         })
     }
 
-    fn open(&self, delivery: &Delivery) -> Finding {
+    fn open(&self, campaign: &Campaign, delivery: &Delivery) -> Finding {
         let (user, at) = (self.user, self.subject.at);
         let holder = delivery.holders().iter().find(|holder| holder.deferral.is_none());
         match (views::waits(user, &self.ledger.campaigns, delivery, at, self.ledger.settings.version), holder) {
@@ -189,7 +236,7 @@ impl Inquiry<'_> {
             (None, Some(holder)) if delivery.is_seen() => (Cause::Open, format!("it is on the screen of device {}", holder.device).into()),
             (None, Some(holder)) => (Cause::Open, format!("it was offered to device {}, which has not shown it yet", holder.device).into()),
             (None, None) if delivery.is_seen() => (Cause::Open, "the user has seen it and can continue on the next visit".into()),
-            (None, None) if self.subject.presence == Presence::Offline => NOT_CONNECTED,
+            (None, None) if self.subject.presence == Presence::Offline => self.offline(campaign),
             (None, None) if user.devices.iter().any(|device| device.is_in_grace_period()) => {
                 (Cause::Open, "it waits a few seconds for the device that the user used last".into())
             }
@@ -255,7 +302,7 @@ impl Inquiry<'_> {
             LedgerTime(u64::MAX) => "it is not shown again".to_owned(),
             until => format!("it can be shown again in {}", self.until(until)),
         };
-        (Cause::Settled, format!("{what} {} ago; {next}", approximately(self.subject.at.since(at))).into())
+        (Cause::Settled, format!("{what} {} ago; {next}", self.since(at)).into())
     }
 
     /// Describes the first requirement that the user does not meet.
@@ -273,14 +320,10 @@ impl Inquiry<'_> {
 
     /// Describes the requirement that keeps an open delivery from being shown.
     fn withheld(&self, campaign: &Campaign, delivery: &Delivery) -> Option<Finding> {
-        let (cause, detail) = self.excluded(campaign).filter(|_| !delivery.is_seen() && !delivery.is_exempt())?;
-        // The tags that the user had when the delivery was created probably return with the next connection.
-        let needs_tags = detail.ends_with(TAGS_UNKNOWN);
-        (!needs_tags).then_some((cause, detail))
+        self.excluded(campaign).filter(|_| !delivery.is_seen() && !delivery.is_exempt())
     }
 
     fn outside_audience(&self, campaign: &Campaign) -> Option<String> {
-        let is_offline = self.subject.presence == Presence::Offline;
         match &campaign.spec().audience {
             _ if self.subject.is_visitor && !campaign.spec().options.is_for_visitors => {
                 Some("the user is a visitor, and the campaign is only for signed-in users".to_owned())
@@ -288,11 +331,8 @@ impl Inquiry<'_> {
             Audience::Match(condition) if self.subject.lacks_tested_answer(condition) => {
                 Some("the audience tests an answer of a response that was deleted, or of an imported completion".to_owned())
             }
-            Audience::Match(condition) => {
-                let detail = condition.mismatch(self.subject.inputs())?;
-                Some(if is_offline && detail.contains(" is not set;") { format!("{detail}. {TAGS_UNKNOWN}") } else { detail })
-            }
-            Audience::Tags(_) if is_offline => None,
+            _ if self.unchecked_audience(campaign).is_some() => None,
+            Audience::Match(condition) => condition.mismatch(self.subject.inputs()),
             Audience::Tags(required) => self.missing_tag(required),
             Audience::Everyone | Audience::Listed => Some("the user is not on the campaign's list".to_owned()),
         }
@@ -331,6 +371,10 @@ impl Inquiry<'_> {
 
     fn until(&self, time: LedgerTime) -> String {
         approximately(time.since(self.subject.at))
+    }
+
+    fn since(&self, time: LedgerTime) -> String {
+        approximately(self.subject.at.since(time))
     }
 }
 

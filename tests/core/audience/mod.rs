@@ -4,6 +4,7 @@ pub mod targeting;
 mod write_times;
 mod conditions;
 mod eligibility;
+mod explanations;
 mod follow_ups;
 mod samples;
 mod capacity;

@@ -351,7 +351,7 @@ async fn explain_follows_the_campaign_and_the_delivery() {
         campaign.put(settings).await.ok(200);
         assert_eq!(campaign.reason(&ann).await, reason);
     }
-    assert_eq!(campaign.reason(&fresh("unknown")).await, "audience");
+    assert_eq!(campaign.reason(&fresh("unknown")).await, "offline", "a token may have the tested name");
 
     let mut device = Device::connect(common(), &ann, "phone").await;
     let offer = device.offers_until_caught_up().await.remove(0);

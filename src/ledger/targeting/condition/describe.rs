@@ -1,4 +1,4 @@
-//! Explains in words why a condition does not match.
+//! Explains in words why a condition does not match, and finds a missing value that could change its result.
 
 use super::{Condition, Input, Inputs, Node, Position, Relation, Test};
 use crate::ledger::model::duration;
@@ -26,18 +26,54 @@ impl Condition {
         self.root.node.find_causes(inputs, Required::Match, &mut causes);
         Some(if causes.is_empty() { "the campaign's condition matches no user".to_owned() } else { causes.join(". Alternatively, ") })
     }
+
+    /// Returns a name without a value, unless the values that exist decide the result.
+    pub(crate) fn undecided_name(&self, inputs: &Inputs) -> Option<&str> {
+        match self.root.node.decide(inputs) {
+            Decision::Known(_) => None,
+            Decision::Needs(name) => Some(name),
+        }
+    }
+}
+
+/// The result of a node if a missing value could be anything.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Decision<'a> {
+    Known(bool),
+    Needs(&'a str),
 }
 
 impl Node {
+    fn decide(&self, inputs: &Inputs) -> Decision<'_> {
+        let (nodes, decisive) = match self {
+            Node::All(nodes) => (nodes, false),
+            Node::Any(nodes) => (nodes, true),
+            Node::Not(node) => {
+                return match node.decide(inputs) {
+                    Decision::Known(result) => Decision::Known(!result),
+                    needs => needs,
+                };
+            }
+            Node::Attribute(name, _) if inputs.get(name).is_none() => return Decision::Needs(&name.text),
+            Node::Attribute(..) | Node::Campaign(..) => return Decision::Known(self.matches(inputs)),
+        };
+        let decisions: Vec<Decision<'_>> = nodes.iter().map(|node| node.decide(inputs)).collect();
+        if decisions.contains(&Decision::Known(decisive)) {
+            return Decision::Known(decisive);
+        }
+        decisions.into_iter().find(|decision| matches!(decision, Decision::Needs(_))).unwrap_or(Decision::Known(!decisive))
+    }
+
     /// Appends the reasons why this node does not have the required result.
     fn find_causes(&self, inputs: &Inputs, required: Required, causes: &mut Vec<String>) {
         match (self, required) {
             _ if causes.len() >= ALTERNATIVES_MAX => {}
             (Node::Not(node), Required::Match) => node.find_causes(inputs, Required::Mismatch, causes),
             (Node::Not(node), Required::Mismatch) => node.find_causes(inputs, Required::Match, causes),
-            // One child is enough to fail this node.
+            // One child is enough to fail this node. A wrong value comes first, because a token may supply a missing one.
             (Node::All(nodes), Required::Match) | (Node::Any(nodes), Required::Mismatch) => {
-                if let Some(node) = nodes.iter().find(|node| node.matches(inputs) != (required == Required::Match)) {
+                let failing = nodes.iter().filter(|node| node.matches(inputs) != (required == Required::Match));
+                if let Some(node) = failing.min_by_key(|node| matches!(node.decide(inputs), Decision::Needs(_))) {
                     node.find_causes(inputs, required, causes);
                 }
             }

@@ -17,7 +17,7 @@ use self::digest::{Level, SUBJECTS};
 use crate::harness::RELEASED_VERSIONS;
 
 /// The reads among [`SUBJECTS`] that were changed on purpose, and are no longer compared.
-const CHANGED_READS: &[&str] = &[];
+const CHANGED_READS: &[&str] = &["explanations"];
 
 /// The subjects that are compared under rules that only replay. No client or other node sees their replies and reads.
 const REPLAYED_SUBJECTS: &[&str] = &["effects", "storage effects", "snapshot", "due time"];
