@@ -47,8 +47,11 @@ pub struct WebhookDetails {
     pub settings: WebhookSettings,
     /// `active`, `failing` or `ended`.
     pub state: String,
-    /// The number of outcomes not processed yet.
+    /// The number of outcomes that wait to be sent.
     pub behind: u64,
+    /// If false, `behind` is an upper limit.
+    #[serde(default)]
+    pub behind_exact: bool,
     /// The number of outcomes delivered.
     pub sent: u64,
     pub error: Option<String>,

@@ -132,7 +132,8 @@ async fn list(options: &OutputOptions) -> anyhow::Result<()> {
 }
 
 fn row(webhook: WebhookDetails) -> [String; 8] {
-    let [sent, behind, rejected] = [webhook.sent, webhook.behind, webhook.rejected].map(|count| count.to_string());
+    let [sent, rejected] = [webhook.sent, webhook.rejected].map(|count| count.to_string());
+    let behind = if webhook.behind_exact || webhook.behind == 0 { webhook.behind.to_string() } else { format!("<={}", webhook.behind) };
     let format = webhook.settings.format.unwrap_or_else(|| "json".to_owned());
     let error = webhook.error.or(webhook.last_rejection).unwrap_or_default();
     [webhook.name, format, webhook.settings.url, webhook.state, sent, behind, rejected, error]

@@ -25,7 +25,7 @@ use crate::ledger::model::version::Version;
 use crate::ledger::targeting::condition::Condition;
 use crate::ledger::{Applied, Command, Reply};
 use crate::protocol::api::cursor::Cursor;
-use crate::services::webhooks::{self, Hooks, HooksParts, Outgoing, Post, Received, Rights, Sealer, WebhookSpec};
+use crate::services::webhooks::{self, Backlog, Hooks, HooksParts, Outgoing, Post, Received, Rights, Sealer, WebhookSpec};
 
 /// A webhook message and the channel for its response.
 type Message = (Outgoing, oneshot::Sender<Received>);
@@ -180,6 +180,28 @@ async fn backlog_is_read_only_a_few_times() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn backlog_is_counted_in_limited_steps_and_only_once() {
+    const OUTCOMES: u64 = 50_000;
+    let node = node();
+    let (hooks, _receiver) = hooks_of(&node);
+    let everything = webhooks::note_name("everything").unwrap();
+    hooks.put(&crm(), spec(&["nps"]), Rights::All).await.unwrap();
+    hooks.put(&everything, spec(&[]), Rights::All).await.unwrap();
+    (0..OUTCOMES).for_each(|at| node.read.happened("a", if at % 6_250 == 0 { "nps" } else { "other" }, at));
+    assert_eq!(hooks.get(&everything).await.unwrap().backlog, Backlog { count: OUTCOMES, is_exact: true });
+    node.read.change(|facts| assert_eq!(facts.outcomes_returned, 0));
+
+    let first = hooks.get(&crm()).await.unwrap().backlog;
+    assert!(!first.is_exact && (8..OUTCOMES).contains(&first.count), "{first:?}");
+    for _ in 0..2 {
+        assert_eq!(hooks.get(&crm()).await.unwrap().backlog, Backlog { count: 8, is_exact: true });
+    }
+    node.read.change(|facts| assert_eq!(facts.outcomes_returned as u64, OUTCOMES));
+    let (edited, _) = hooks.put(&crm(), spec(&["other"]), Rights::All).await.unwrap();
+    assert!(edited.backlog.count >= OUTCOMES - 8, "other filters need another count");
+}
+
+#[tokio::test(start_paused = true)]
 async fn replay_skips_expired_outcomes() {
     let node = node();
     let (hooks, mut receiver) = hooks_of(&node);
@@ -302,7 +324,7 @@ async fn create_returns_secret_if_shard_fails_after_commit() {
         let users = Interrupted { users: node.users.clone(), then: Mutex::new(Some(then)) };
         let (hooks, mut receiver) = hooks_by(&node, Arc::new(users));
         let (status, secret) = hooks.put(&crm(), spec(&[]), Rights::All).await.unwrap();
-        assert_eq!((status.name.as_str(), status.behind), ("crm", 0));
+        assert_eq!((status.name.as_str(), status.backlog.count), ("crm", 0));
         node.read.change(|facts| facts.is_down = false);
         assert_signs(&secret.expect("the creator receives the secret"), Arc::clone(&hooks), &mut receiver).await;
         hooks.end(&crm(), Rights::All).await.unwrap();

@@ -7,6 +7,7 @@
 
 mod addresses;
 mod answers;
+mod backlog;
 mod chat;
 mod entry;
 mod gauges;
@@ -22,6 +23,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use futures_util::{StreamExt as _, stream};
 use metrics::gauge;
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinHandle;
@@ -29,6 +31,7 @@ use tracing::{info, warn};
 
 pub(crate) use addresses::{Addresses, SystemLookup};
 pub(crate) use answers::{filter_warnings, receiving};
+pub(crate) use backlog::Backlog;
 pub(crate) use chat::{ChatFormat, Listener};
 pub(crate) use hook::{Failure, Hook, Rejections, WebhookSpec};
 pub(crate) use post::HttpPost;
@@ -68,6 +71,8 @@ const READER_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 const WARN_INTERVAL: Duration = Duration::from_secs(60);
 /// Maximum attempts at a write that conflicts with concurrent writes.
 const ATTEMPTS_MAX: usize = 8;
+/// The number of backlogs that one request counts concurrently.
+const COUNTS_MAX: usize = 4;
 /// Maximum retries of a PUT whose commit status is unknown.
 const UNKNOWN_RETRIES_MAX: usize = 2;
 /// How long the previous secret keeps signing after a rotation.
@@ -159,6 +164,7 @@ pub struct Hooks {
     /// Wakes [`Hooks::run_maintenance`] after a local change.
     changed: Notify,
     pacer: pacer::Pacer,
+    backlogs: backlog::Backlogs,
     /// See [`Hooks::undecryptable`].
     undecryptable: watch::Sender<Vec<String>>,
 }
@@ -168,8 +174,7 @@ pub struct Hooks {
 pub struct HookStatus {
     pub name: String,
     pub hook: Hook,
-    /// Number of outcomes not yet sent or skipped.
-    pub behind: u64,
+    pub backlog: Backlog,
 }
 
 /// The result of sending a test message.
@@ -237,7 +242,13 @@ impl Hooks {
     /// Creates the service. Nothing is sent unless [`Hooks::run_maintenance`] runs.
     #[must_use]
     pub fn new(parts: HooksParts) -> Arc<Hooks> {
-        Arc::new(Hooks { parts, changed: Notify::new(), pacer: pacer::Pacer::default(), undecryptable: watch::Sender::default() })
+        Arc::new(Hooks {
+            parts,
+            changed: Notify::new(),
+            pacer: pacer::Pacer::default(),
+            backlogs: backlog::Backlogs::default(),
+            undecryptable: watch::Sender::default(),
+        })
     }
 
     /// Returns the names of the webhooks whose secrets this node cannot decrypt. Empty unless this node sends them.
@@ -245,14 +256,23 @@ impl Hooks {
         self.undecryptable.borrow().clone()
     }
 
-    /// Returns all webhooks, sorted by name.
+    /// Returns the webhooks that the caller may see, sorted by name.
     ///
     /// # Errors
     /// [`HookError`].
-    pub async fn all(&self) -> Result<Vec<HookStatus>, HookError> {
+    pub async fn all(&self, rights: Rights) -> Result<Vec<HookStatus>, HookError> {
         let states = states(self.parts.read.as_ref()).await?;
         let home = states.first().ok_or(ReadError)?;
-        Ok(hooks_of(home).map(|(name, _, hook)| status_of(name, hook, &states)).collect())
+        let visible: Vec<_> = hooks_of(home).filter(|(_, _, hook)| rights.cover(hook)).collect();
+        let budget = backlog::READ_BUDGET / visible.len().max(1);
+        let statuses: Vec<_> = visible.into_iter().map(|(name, _, hook)| self.status(name, hook, &states, budget)).collect();
+        Ok(stream::iter(statuses).buffered(COUNTS_MAX).collect().await)
+    }
+
+    /// Adds the backlog to a webhook, reading about `budget` outcomes at most.
+    async fn status(&self, name: &NoteName, hook: Hook, states: &[FeedState], budget: usize) -> HookStatus {
+        let backlog = self.backlogs.count(self.parts.read.as_ref(), name, &hook, states, budget).await;
+        HookStatus { name: name.as_str()[PREFIX.len()..].to_owned(), hook, backlog }
     }
 
     /// Returns a webhook and its progress.
@@ -261,7 +281,8 @@ impl Hooks {
     /// [`HookError`].
     pub async fn get(&self, name: &NoteName) -> Result<HookStatus, HookError> {
         let hook = self.find(name).await?.ok_or(HookError::NotFound)?.1;
-        Ok(status_of(name, hook, &states(self.parts.read.as_ref()).await?))
+        let states = states(self.parts.read.as_ref()).await?;
+        Ok(self.status(name, hook, &states, backlog::READ_BUDGET).await)
     }
 
     /// Creates or updates a webhook. Also returns the secret if this call set it.
@@ -311,7 +332,7 @@ impl Hooks {
         };
         // When two calls create the webhook concurrently, the second updates it and may keep the first one's secret.
         let has_new_secret = spec.format.is_none() && written.secrets.contains(&sealed);
-        Ok((status_of(name, written, &states), has_new_secret.then(|| secret::encode(&key))))
+        Ok((self.status(name, written, &states, backlog::READ_BUDGET).await, has_new_secret.then(|| secret::encode(&key))))
     }
 
     /// Returns whether the cluster has switched to the formats in which every node knows [`Hook::sealed_url`].
@@ -629,14 +650,6 @@ fn hooks_of(home: &FeedState) -> impl Iterator<Item = (&NoteName, u64, Hook)> {
             }
         }
     })
-}
-
-fn status_of(name: &NoteName, hook: Hook, states: &[FeedState]) -> HookStatus {
-    let shard_count = u16::try_from(states.len()).unwrap_or(u16::MAX);
-    let cursor = Cursor::parse(&hook.cursor, shard_count).ok();
-    let unread = |cursor: Cursor| states.iter().zip(cursor.positions()).map(|(state, position)| state.kept_after(*position)).sum();
-    let behind = cursor.map_or(0, unread);
-    HookStatus { name: name.as_str()[PREFIX.len()..].to_owned(), hook, behind }
 }
 
 /// Reports readers that are about to lose outcomes.

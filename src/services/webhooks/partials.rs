@@ -23,7 +23,7 @@ use crate::services::outcome_feed::pages::{Feed, FeedError};
 use crate::util::clock;
 
 /// Reading pauses at this many tracked steps. A step can then be posted although its response has continued.
-const WAITING_MAX: usize = 10_000;
+pub(super) const WAITING_MAX: usize = 10_000;
 /// Number of posted responses that are remembered to recognize a repeat.
 const POSTED_MAX: usize = 4_096;
 /// Number of outcomes in one read.
@@ -56,10 +56,10 @@ struct Waiting {
 
 /// Identifies a response by its user, engagement and window.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct ResponseHash(u128);
+pub(super) struct ResponseHash(u128);
 
 impl ResponseHash {
-    fn of(outcome: &Outcome) -> ResponseHash {
+    pub(super) fn of(outcome: &Outcome) -> ResponseHash {
         ResponseHash(xxh3_128(format!("{}\0{}\0{:?}", outcome.user.as_str(), outcome.id.as_str(), outcome.window).as_bytes()))
     }
 }

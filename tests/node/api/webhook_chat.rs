@@ -98,6 +98,24 @@ async fn slack_skips_a_rejected_message_and_batches_matching_answers() {
 }
 
 #[tokio::test]
+async fn backlog_has_only_the_matching_responses() {
+    let (api, channel, path) = (Api::admin(common()), Channel::start().await, format!("/v1/webhooks/{}", fresh("hook")));
+    let survey = Survey::start(common().address_of(), &fresh("survey")).await;
+    let condition = json!({"answer.nps": {"$lte": 6}});
+    let hook = json!({"url": channel.url, "format": "slack", "campaigns": [survey.id], "match": condition, "partial_after": "1s"});
+    put(&api, &path, &hook).await.ok(200);
+    for score in [0, 10, 3, 9] {
+        survey.respond(&survey.user(&fresh("user")), 2, &json!({"nps": score})).await;
+    }
+    channel.receive().await.respond(410).await;
+    let (mut device, offer) = survey.offer_to(&survey.user(&fresh("unfinished"))).await;
+    device.ack_with_data(&offer, 1, &json!({"nps": 6})).await;
+    let is_counted = |hook: &Value| hook["state"] == "ended" && hook["behind"] == 3 && hook["behind_exact"] == true;
+    wait::until("two finished responses and an idle one wait", || async { Some(api.get(&path).await.ok(200)).filter(is_counted) }).await;
+    assert_eq!(api.delete(&path).await.status, 204);
+}
+
+#[tokio::test]
 async fn recorded_stops_are_no_answers() {
     let (api, channel, path) = (Api::admin(common()), Channel::start().await, format!("/v1/webhooks/{}", fresh("hook")));
     let tour = super::tours::start_tour().await;
