@@ -16,6 +16,9 @@ pub struct AudienceEstimate {
     pub known: u64,
     /// Whether every known user was tested, instead of a sample.
     pub exact: bool,
+    /// Whether `users` may be wrong, because the audience tests token tags and some users are offline.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_tags: bool,
     /// Warnings, such as about an attribute that no sampled user has.
     pub warnings: Vec<String>,
 }

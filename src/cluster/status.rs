@@ -160,6 +160,10 @@ impl Members for ClusterStatus {
         zone_risk::warning_without(&self.directory.meta().state(), name).into_iter().collect()
     }
 
+    fn is_last_node(&self, name: &str) -> bool {
+        self.directory.meta().state().is_last_node(name)
+    }
+
     async fn drain(&self, name: &str) -> Result<(), MembershipError> {
         self.membership.drain_named(name).await
     }

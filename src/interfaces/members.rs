@@ -135,6 +135,11 @@ pub trait Members: Send + Sync {
         Vec::new()
     }
 
+    /// Returns whether a drain or removal of the named node would fail with [`MembershipError::LastNode`].
+    fn is_last_node(&self, _name: &str) -> bool {
+        false
+    }
+
     /// Starts moving leaderships and connections off a node. Its replicas stay until it is removed or restarted.
     ///
     /// Returns once the change is committed. The drain then continues independently of the caller. Idempotent.

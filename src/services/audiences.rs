@@ -45,6 +45,8 @@ pub(crate) struct KnownUsers {
 pub(crate) struct Estimate {
     pub user_count: u64,
     pub known: KnownUsers,
+    /// Whether some users are offline, and the audience tests a name that only their tokens can supply.
+    pub needs_tags: bool,
     pub warnings: Vec<String>,
 }
 
@@ -74,6 +76,7 @@ pub(crate) async fn estimate(read: &dyn Read, audience: &Audience, rollout: Opti
     Ok(Estimate {
         user_count: (matching_count * share + all / 2) / all,
         known: known_users(&samples),
+        needs_tags: needs_tags(audience, &samples),
         warnings: warnings(audience, &samples),
     })
 }
@@ -200,6 +203,14 @@ async fn sample_shards(read: &dyn Read, topic: &SampleTopic, size: u64) -> Resul
 fn known_users(samples: &[Sample]) -> KnownUsers {
     let count = samples.iter().map(|sample| sample.extrapolate(sample.known_count)).sum();
     KnownUsers { count, is_exact: samples.iter().all(Sample::is_complete) }
+}
+
+fn needs_tags(audience: &Audience, samples: &[Sample]) -> bool {
+    let counts = || samples.iter().map(|sample| &sample.audience);
+    let reads_stored = matches!(audience, Audience::Match(_));
+    let has_unstored_name =
+        audience.names().into_iter().any(|name| !reads_stored || !counts().any(|counts| counts.stored_names.contains(&name)));
+    has_unstored_name && counts().any(|counts| counts.offline_count > 0)
 }
 
 /// Returns the reasons why the estimate may not be what the author expects.

@@ -169,6 +169,11 @@ impl MetaState {
         Ok((member.name.clone(), member.standing))
     }
 
+    /// Returns whether a drain or removal of the named node would be rejected as [`MetaRejection::LastNode`].
+    pub(crate) fn is_last_node(&self, name: &str) -> bool {
+        self.named(name).is_some_and(|(node, member)| member.standing == MemberStatus::Ready && !self.may_lead_without(node))
+    }
+
     fn may_lead_without(&self, node: NodeId) -> bool {
         self.storage_nodes().any(|(id, member)| id != node && member.standing == MemberStatus::Ready)
     }

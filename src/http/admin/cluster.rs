@@ -83,7 +83,7 @@ impl Cluster {
         Cluster { generated_secrets, ..self }
     }
 
-    /// Starts a change that puts the named node into `state`. A dry run only returns the warnings.
+    /// Starts a change that puts the named node into `state`. A dry run only checks the node and returns the warnings.
     async fn change(
         &self,
         name: &str,
@@ -93,8 +93,13 @@ impl Cluster {
     ) -> Result<HttpResponse, Problem> {
         let response = ChangeBody { name: name.to_owned(), state, warnings: self.members.warnings_without(name) };
         if run == Run::Dry {
-            let is_known = self.members.view().nodes.iter().any(|node| node.name == name);
-            return if is_known { Ok(HttpResponse::Ok().json(response)) } else { Err(to_problem(name, MembershipError::Unknown)) };
+            if !self.members.view().nodes.iter().any(|node| node.name == name) {
+                return Err(to_problem(name, MembershipError::Unknown));
+            }
+            if self.members.is_last_node(name) {
+                return Err(to_problem(name, MembershipError::LastNode));
+            }
+            return Ok(HttpResponse::Ok().json(response));
         }
         let changed = tokio::time::timeout(self.request_timeout, change).await;
         changed.unwrap_or(Err(MembershipError::Unavailable)).map_err(|error| to_problem(name, error))?;

@@ -65,6 +65,9 @@ async fn every_audience_is_counted_with_its_warnings() {
         assert_eq!((&body["users"], warnings.len()), (&json!(users), usize::from(warning.is_some())), "{audience}: {body}");
         assert!(warning.is_none_or(|warning| warnings[0].as_str().unwrap().contains(warning)), "{audience}: {body}");
     }
+    for (kind, name, needs_tags) in [("match", "plan", false), ("match", "role", true), ("tags", "plan", true)] {
+        assert_eq!(estimate(&api, json!({kind: {name: "x"}})).await["needs_tags"] == true, needs_tags, "{kind}: {name}");
+    }
     let both = api.post(&format!("{ESTIMATE}?x=1"), &json!({"audience": "listed"})).await;
     assert_eq!(both.ok(200)["warnings"].as_array().map(Vec::len), Some(2));
 }

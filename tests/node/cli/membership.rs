@@ -1,6 +1,7 @@
 //! The errors and output of the membership commands on a single node.
 
 use crate::nodes::common;
+use crate::support::api::Api;
 use crate::support::node::ADMIN_KEY;
 use crate::support::runner::run;
 
@@ -13,6 +14,13 @@ fn drain_and_remove_reject_the_last_node_and_unknown_nodes() {
         let output = run(&[verb, "n9", "--url", &url], &[("ENGAGE_API_KEY", ADMIN_KEY)]);
         assert!(output.code == 1 && output.stderr.contains("not_found") && output.stderr.contains("n9"), "{}", output.stderr);
     }
+}
+
+#[tokio::test]
+async fn dry_runs_reject_the_last_node() {
+    let api = Api::admin(common());
+    api.post("/v1/cluster/nodes/n1/drain?dry_run=true", &serde_json::json!({})).await.problem(409, "last_node");
+    api.delete("/v1/cluster/nodes/n1?dry_run=true").await.problem(409, "last_node");
 }
 
 #[test]
