@@ -108,6 +108,9 @@ test("a date range has the row that shows its day, in any time zone", async (t) 
     const page = await open(t, "/campaigns/days/responses", { timezoneId });
     const row = page.getByRole("row").filter({ hasText: "bob" });
     const [shown] = (await row.innerText()).match(/\d+ \w+ \d{4}(?=, [\d:]+ UTC)/);
+    const { body: campaign } = await node.api.call("GET", "/v1/campaigns/days");
+    const created = new Date(campaign.created_at).toLocaleDateString("en-GB", { timeZone: "UTC", dateStyle: "medium" });
+    await expectText(page.getByRole("status"), `Created ${created} (UTC)`);
     const day = new Date(`${shown} UTC`).toISOString().slice(0, 10);
     await go(page, `/campaigns/days/responses?range=custom&from=${day}&to=${day}`);
     await page.reload();

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { openBrowser } from "./lib/browser.mjs";
 import { startCluster } from "./lib/cluster.mjs";
-import { button, checkPage, expectText, field, link, openConsole, region } from "./lib/console.mjs";
+import { button, checkPage, definitionOf, expectText, field, link, openConsole, putCampaign, region } from "./lib/console.mjs";
 import { Member } from "./lib/crowd.mjs";
 import { ADMIN_KEY } from "./lib/tokens.mjs";
 import { until } from "./lib/wait.mjs";
@@ -120,7 +120,7 @@ test("a drain waits for its dry run", async (t) => {
   await page.route("**/v1/cluster/nodes/**", (route) => requests.push(route));
   for (const [response, message] of [
     [{ json: { warnings: ["zone b would have no replicas"] } }, "Zone b would have no replicas."],
-    [{ status: 503 }, "The effect on zones is unknown"],
+    [{ status: 503 }, "The effect on the cluster is unknown"],
   ]) {
     await button(page, "Drain engage-1").click();
     const dryRun = await until("the dry run is sent", () => requests.pop());
@@ -160,11 +160,43 @@ test("dead nodes are reported on every page, including the node that serves it",
   await expectText(region(page, "Cluster health"), "Healthy");
 });
 
+test("an edit during a failover is kept, and is published once", async (t) => {
+  await cluster.whole();
+  await putCampaign(cluster.api, "news", { kind: "banner", title: "Before" }, { audience: "listed" });
+  // The leader of shard 0 decides every change of a campaign.
+  const leader = cluster.node((await cluster.api.cluster()).shards[0].leader);
+  const serving = cluster.nodes.find((node) => node !== leader);
+  const page = await openConsole(t, browser, serving, { path: "/campaigns/news/edit" });
+  await field(page, "Title").fill("During");
+  await link(page, "Review").click();
+  await expectText(page.getByRole("main"), "During");
+  // The leader dies just before the node gets the write.
+  const isWrite = (request) => request.method() === "PUT" && !request.url().includes("dry_run");
+  await page.route("**/v1/campaigns/news*", async (route) => {
+    if (isWrite(route.request()) && leader.isRunning) await leader.kill();
+    await route.continue();
+  });
+  async function publish() {
+    const responded = page.waitForResponse((response) => isWrite(response.request()));
+    await button(page, "Publish changes").click();
+    return (await responded).ok();
+  }
+  if (!(await publish())) {
+    // The election outlasted the request, which depends on the machine's speed.
+    await expectText(page.getByRole("alert"), "may have been applied");
+    await cluster.led();
+    await publish();
+  }
+  await button(page, "Pause").waitFor();
+  assert.equal(leader.isRunning, false);
+  assert.equal((await definitionOf(serving.api, "news")).engagement.payload.title, "During");
+  assert.equal((await serving.api.call("GET", "/v1/campaigns/news")).body.revision, 2);
+  await leader.start();
+});
+
 test("a node is drained and then removed", async (t) => {
   await cluster.whole();
   const page = await open(t, "/nodes");
-  const dryRuns = [];
-  page.on("request", (request) => request.url().includes("dry_run") && dryRuns.push(request.url()));
   await button(page, "Drain n2").click();
   await button(page, "Drain node").click();
   await expectText(region(page, "Drain of n2"), "The node is drained");
@@ -176,5 +208,4 @@ test("a node is drained and then removed", async (t) => {
   await button(page, "Remove node").click();
   await expectText(page.locator(":focus"), /^The removal of n2 has started/);
   await nodeRow(page, "n2").waitFor({ state: "detached" });
-  assert.deepEqual(dryRuns, [], "a cluster without zones gets no dry run");
 });

@@ -38,7 +38,7 @@ async function startReceiver(t, name) {
   const server = createServer(async (request, response) => {
     const { type, data } = await json(request);
     if (type === "outcomes") receiver.ids.push(...data.map(({ id }) => id));
-    response.writeHead(receiver.status).end();
+    response.writeHead((type === "test" && receiver.testStatus) || receiver.status).end();
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.after(async () => {
@@ -122,6 +122,27 @@ test("a failing receiver shows in tests, in the list and in the overview", async
   await link(page, "Operations").click();
   await expectText(region(page, "Further warnings"), /Only one node stores data.*Webhook warehouse is failing/);
   await expectText(region(page, "Cluster health"), "Healthy");
+});
+
+test("a failing webhook counts only its own backlog, and the results of its campaigns warn", async (t) => {
+  const receiver = await startReceiver(t, "sales");
+  receiver.status = 503;
+  for (const id of ["covered", "other"]) await putCampaign(node.api, id, { kind: "banner", title: id }, { audience: "listed" });
+  await node.api.call("PUT", pathOf("sales"), { body: { url: receiver.url, campaigns: ["covered", "tip"] } });
+  for (let index = 0; index < 20; index += 1) await node.api.publish(`user-${index}`, { id: index < 8 ? "tip" : "noise", payload: {} });
+  const page = await open(t);
+  const card = region(page, "sales");
+  await expectText(card, /Status Failing .* Backlog 8 outcomes/);
+  receiver.testStatus = 204;
+  await button(card, "Send test").click();
+  await expectText(card, /The test succeeded.* A test does not send the backlog, so the status stays “Failing”/);
+
+  await page.goto(`${node.url}/console#/campaigns/covered`);
+  await expectText(page.getByRole("status"), /The webhook sales is failing.* Backlog: 8 outcomes/);
+  await checkPage(page, "results-failing-webhook");
+  await page.goto(`${node.url}/console#/campaigns/other`);
+  await expectText(page.getByRole("heading", { level: 1 }), "other");
+  assert.equal(await link(page, "sales").count(), 0);
 });
 
 test("an editor adds and tests a Slack notification, and edits keep its URL and condition", async (t) => {

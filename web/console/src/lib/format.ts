@@ -32,6 +32,22 @@ export const formatDateTime = timeFormat({ dateStyle: "medium", timeStyle: "shor
 /** `23 Nov 2026, 14:02:11` */
 export const formatTimestamp = timeFormat({ dateStyle: "medium", timeStyle: "medium" });
 
+const utcDateTime = timeFormat({ timeZone: "UTC", dateStyle: "medium", timeStyle: "short" });
+
+/** `15 Jan 2027` */
+export const formatUtcDate = timeFormat({ timeZone: "UTC", dateStyle: "medium" });
+/** `15 Jan 2027, 14:02 UTC` */
+export const formatUtcDateTime = (ms: Optional): string => (isKnown(ms) ? `${utcDateTime(ms)} UTC` : NONE);
+
+/** The formats of one time zone. Results use UTC, like their date ranges, and all other pages use local time. */
+export interface Zone {
+  date: (ms: number) => string;
+  dateTime: (ms: number) => string;
+}
+
+export const LOCAL_ZONE: Zone = { date: formatDate, dateTime: formatDateTime };
+export const UTC_ZONE: Zone = { date: (ms) => `${formatUtcDate(ms)} (UTC)`, dateTime: formatUtcDateTime };
+
 /** `3.45 kB` */
 export const formatBytes = (bytes: Optional): string => (isKnown(bytes) ? prettyBytes(bytes) : NONE);
 

@@ -19,10 +19,6 @@ const TERMS: [RegExp, string][] = [
   [/\banother engagement\b/g, "another campaign or message"],
   [/\ban engagement with\b/g, "a message with"],
   [/\bthe ledger of the user's shard\b/g, "the server's memory for this user"],
-  [
-    /if it reached `ends_at` or `stop_after`, PUT it with a different value to resume it; otherwise create a campaign with another ID/g,
-    "if it reached its end or its limit of responses, change that under Timing; otherwise duplicate it",
-  ],
   [/`partial_after`/g, "“Post unfinished responses after”"],
   [/\ban RFC 3339 date\b/g, "a date such as 2027-01-31"],
 ];

@@ -1,5 +1,5 @@
 import type { ReactNode } from "react";
-import { isTransient, toSentences } from "@/api/errors";
+import { hasCode, isTransient, toSentences } from "@/api/errors";
 import { inPlainWords } from "@/lib/plainWords";
 
 export type Tone = "neutral" | "info" | "good" | "warning" | "danger";
@@ -16,12 +16,16 @@ export function Notice({ tone = "info", children }: { tone?: Tone; children: Rea
   );
 }
 
+/** The node's advice for this case is about the API. */
+const CAMPAIGN_ENDED =
+  "The campaign has ended. If it reached its end or its limit of responses, change that under Timing; otherwise duplicate it.";
+
 /** Shows a failed request, if there is one. Set `isWrite` if the request changes something. */
 export function ErrorNotice({ error, isWrite }: { error: Error | null; isWrite?: boolean }): ReactNode {
   if (!error) return null;
   return (
     <Notice tone="danger">
-      {toSentences(inPlainWords(error.message))}
+      {hasCode(error, "campaign_ended") ? CAMPAIGN_ENDED : toSentences(inPlainWords(error.message))}
       {isWrite && isTransient(error) && " The change may have been applied anyway."}
     </Notice>
   );

@@ -13,7 +13,8 @@ import { hasResponses } from "@/features/results/ResponseView";
 import { Results } from "@/features/results/Results";
 import { SampleLink } from "@/features/sample/SampleLink";
 import { CampaignNotifications } from "@/features/webhooks/CampaignNotifications";
-import { formatDate, humanize, plural } from "@/lib/format";
+import { FailingWebhooks } from "@/features/webhooks/FailingWebhooks";
+import { humanize, LOCAL_ZONE, plural, UTC_ZONE } from "@/lib/format";
 import { campaignPath, usePathId } from "@/lib/paths";
 import { Notice } from "@/ui/Notice";
 import { Loaded, Page } from "@/ui/Page";
@@ -48,19 +49,23 @@ function CampaignTabs({ campaign }: { campaign: Campaign }): ReactNode {
   const tabs = [...(campaign.draft ? [] : resultTabs), "settings", "history"];
   // Results and Responses share their filters.
   const { search } = useLocation();
-  if (useCaller().canEdit) tabs.push("notifications");
+  const { canEdit } = useCaller();
+  if (canEdit) tabs.push("notifications");
   const requested = useParams()["*"];
   const current = tabs.find((tab) => tab === requested) ?? tabs[0];
+  const showsResults = resultTabs.some((tab) => tab === current);
+  const zone = showsResults ? UTC_ZONE : LOCAL_ZONE;
   const description = (
     <div className="row" role="status">
       <StatusBadge campaign={campaign} />
-      {kindLabel(campaign.kind)} · {describeSchedule(campaign) ?? `Created ${formatDate(campaign.created_at)}`}
+      {kindLabel(campaign.kind)} · {describeSchedule(campaign, zone) ?? `Created ${zone.date(campaign.created_at)}`}
       {campaign.totals.imported ? ` · ${plural(campaign.totals.imported, "user")} marked as finished` : null}
     </div>
   );
   return (
     <Page title={nameOf(campaign)} description={description} actions={<CampaignActions campaign={campaign} />}>
-      <StatusNotice campaign={campaign} />
+      <StatusNotice campaign={campaign} zone={zone} />
+      {showsResults && canEdit && <FailingWebhooks campaignId={campaign.id} />}
       <CreationWarnings id={campaign.id} />
       {list.data && <LedgerWarning campaigns={list.data.campaigns} shown={[campaign]} />}
       {list.data && <StorageWarning storage={list.data.storage} />}

@@ -2,7 +2,7 @@ import type { ReactNode } from "react";
 import { Link } from "react-router";
 import { useCaller } from "@/api/caller";
 import type { Campaign, Schemas } from "@/api/types";
-import { formatBytes, formatDate, formatDateTime, formatPercent, humanize, plural } from "@/lib/format";
+import { formatBytes, formatPercent, humanize, LOCAL_ZONE, plural, type Zone } from "@/lib/format";
 import { Badge, Notice, type Tone } from "@/ui/Notice";
 
 type Status = Campaign["state"] | "archived" | "deleted";
@@ -38,9 +38,9 @@ export function statusOf({ deleted_at, archived_at, state }: Campaign): Status {
 export const nameOf = ({ id, name }: Pick<Campaign, "id" | "name">): string => name ?? id;
 
 /** Returns the next scheduled change, or null. */
-export function describeSchedule({ state, starts_at, ends_at }: Campaign): string | null {
-  if (state === "scheduled" && starts_at) return `Starts ${formatDateTime(starts_at)}`;
-  return state !== "ended" && ends_at ? `Ends ${formatDateTime(ends_at)}` : null;
+export function describeSchedule({ state, starts_at, ends_at }: Campaign, zone = LOCAL_ZONE): string | null {
+  if (state === "scheduled" && starts_at) return `Starts ${zone.dateTime(starts_at)}`;
+  return state !== "ended" && ends_at ? `Ends ${zone.dateTime(ends_at)}` : null;
 }
 
 export function StatusBadge({ campaign }: { campaign: Campaign }): ReactNode {
@@ -55,12 +55,12 @@ export function StatusBadge({ campaign }: { campaign: Campaign }): ReactNode {
 }
 
 /** Explains why users do not get the campaign. */
-export function StatusNotice({ campaign }: { campaign: Campaign }): ReactNode {
+export function StatusNotice({ campaign, zone }: { campaign: Campaign; zone: Zone }): ReactNode {
   const { deleted_at, archived_at, ended_by, blocked_by, held_by_cap, state } = campaign;
   if (deleted_at) {
     return (
       <Notice tone="warning">
-        This campaign was deleted on {formatDate(deleted_at)}. Its results are removed after {RETENTION}. Export them if
+        This campaign was deleted on {zone.date(deleted_at)}. Its results are removed after {RETENTION}. Export them if
         you need them longer.
       </Notice>
     );
@@ -68,7 +68,7 @@ export function StatusNotice({ campaign }: { campaign: Campaign }): ReactNode {
   if (archived_at) {
     return (
       <Notice>
-        This campaign was archived on {formatDate(archived_at)}. Its results are final. {RESULTS_KEPT}
+        This campaign was archived on {zone.date(archived_at)}. Its results are final. {RESULTS_KEPT}
       </Notice>
     );
   }

@@ -1,7 +1,7 @@
 import "./experiments.css";
 import type { ReactNode } from "react";
 import type { Campaign } from "@/api/types";
-import { formatDateTime, formatNumber, humanize, plural } from "@/lib/format";
+import { formatUtcDateTime, formatNumber, humanize, plural } from "@/lib/format";
 import { CardTable } from "@/ui/CardTable";
 import { Badge, Notice } from "@/ui/Notice";
 import { Card, Loaded } from "@/ui/Page";
@@ -64,8 +64,8 @@ function Report({ campaign, experiment }: { campaign: Campaign; experiment: Expe
       )}
       {experiment.winner && (
         <Notice>
-          Variant {experiment.winner} was shipped as the winner on {formatDateTime(experiment.decided_at ?? 0)}. These
-          results are final.
+          Variant {experiment.winner} was shipped as the winner on {formatUtcDateTime(experiment.decided_at ?? 0)}.
+          These results are final.
         </Notice>
       )}
       <div className="heading">

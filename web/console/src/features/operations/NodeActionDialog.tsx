@@ -1,6 +1,7 @@
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { api, bodyOf } from "@/api/client";
+import { hasCode } from "@/api/errors";
 import { queryClient } from "@/api/queryClient";
 import type { Schemas } from "@/api/types";
 import { plural } from "@/lib/format";
@@ -29,7 +30,6 @@ export function NodeActionDialog({ action, status, onStarted, onClose }: NodeAct
   const check = useQuery({
     queryKey: ["node-dry-run", verb, node.name],
     queryFn: async () => (await bodyOf(send(action, { dry_run: true }))).warnings ?? [],
-    enabled: status.zones.length > 0,
     staleTime: "static",
     gcTime: 0,
     retry: false,
@@ -42,9 +42,9 @@ export function NodeActionDialog({ action, status, onStarted, onClose }: NodeAct
       onStarted(change);
     },
   });
-  if (!isRemoval && isLastStorageNode(node, status)) {
+  if (hasCode(check.error, "last_node")) {
     return (
-      <Dialog title={`${node.name} cannot be drained`} onClose={onClose}>
+      <Dialog title={`${node.name} cannot be ${isRemoval ? "removed" : "drained"}`} onClose={onClose}>
         <p>
           No other node can lead its shards. Add a node with <code>engage join</code> first.
         </p>
@@ -60,8 +60,10 @@ export function NodeActionDialog({ action, status, onStarted, onClose }: NodeAct
       action={{ label: `${verb} node`, run: start.mutate, isDangerous: isRemoval, isDisabled }}
     >
       <p>{isRemoval ? describeRemoval(node, status) : describeDrain(node)}</p>
-      {check.isLoading && <p role="status">Checking the effect on zones…</p>}
-      <Warnings warnings={check.error ? [`The effect on zones is unknown: ${check.error.message}`] : check.data} />
+      {check.isLoading && <p role="status">Checking the effect on the cluster…</p>}
+      <Warnings
+        warnings={check.error ? [`The effect on the cluster is unknown: ${check.error.message}`] : check.data}
+      />
       {isRemoval && <TextField label={`Type ${node.name} to confirm`} value={typedName} onChange={setTypedName} />}
     </Dialog>
   );
@@ -72,11 +74,6 @@ function send({ verb, node }: NodeAction, query: { dry_run?: true }): Promise<{ 
   return verb === "Drain"
     ? api.POST("/v1/cluster/nodes/{name}/drain", { params })
     : api.DELETE("/v1/cluster/nodes/{name}", { params });
-}
-
-function isLastStorageNode({ name, edge }: NodeStatus, { nodes }: ClusterStatus): boolean {
-  const canLead = (node: NodeStatus): boolean => !node.edge && node.state !== "draining" && node.state !== "leaving";
-  return !edge && !nodes.some((node) => node.name !== name && canLead(node));
 }
 
 function describeDrain({ edge, leaders, connections }: NodeStatus): string {

@@ -5,7 +5,7 @@ import { isBlockedForUsers } from "@/features/campaigns/CampaignStatus";
 import { asBuiltIn } from "@/features/content/payload";
 import { describeTrigger } from "@/features/targeting/describe";
 import { findCloseMatch } from "@/lib/closeMatch";
-import { formatDateTime, plural } from "@/lib/format";
+import { formatUtcDateTime, plural } from "@/lib/format";
 
 type Estimate = Schemas["AudienceEstimate"];
 type Events = Schemas["EventList"];
@@ -27,6 +27,11 @@ function explainAudience({ audience, totals }: Campaign, estimate: Estimate | un
     const text = "No user has connected yet. The script tag is under Settings, in Details for developers.";
     return { title: "Waiting for the first user", text };
   }
+  if (estimate.needs_tags) {
+    const text =
+      "The audience tests details that are not stored for any user. Login details are known only while a user is connected. If your app sends no such details, check the rules.";
+    return { title: "No matching user is connected", text };
+  }
   const known = `${estimate.exact ? "" : "a sample of "}${plural(estimate.known, "known user")}`;
   const text = `Among ${known}, none is selected. Check the rules and the percentage. New users who match still get it.`;
   return { title, text, isMistake: true };
@@ -42,11 +47,11 @@ function explainTrigger({ trigger, totals }: Campaign, received: Events | undefi
       received.events.map(({ name }) => name),
     );
     const hint = similar ? `Your app sends “${similar}”, and the` : "The";
-    const missing = `No “${trigger.event}” event has arrived since ${formatDateTime(received.since)}.`;
+    const missing = `No “${trigger.event}” event has arrived since ${formatUtcDateTime(received.since)}.`;
     return { title, text: `${missing} ${hint} trigger needs the exact name.`, isMistake: true };
   }
   if (totals.waiting > 0) return null;
-  const last = `The last “${event.name}” event arrived on ${formatDateTime(event.last_at)}`;
+  const last = `The last “${event.name}” event arrived on ${formatUtcDateTime(event.last_at)}`;
   const rule = `It is shown ${describeTrigger(trigger)}, counted from the launch.`;
   return { title, text: `${last}, but no user in the audience has triggered the campaign. ${rule}` };
 }

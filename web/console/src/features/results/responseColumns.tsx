@@ -1,10 +1,9 @@
 import type { ReactNode } from "react";
 import { UserLink } from "@/features/users/UserLink";
-import { humanize, NONE } from "@/lib/format";
+import { formatUtcDateTime, humanize, NONE } from "@/lib/format";
 import { isObject } from "@/lib/json";
 import { Badge } from "@/ui/Notice";
 import type { Column } from "@/ui/Table";
-import { formatUtcDateTime } from "./filters/dates";
 import { AnswerList } from "./AnswerList";
 import { Highlighted } from "./comments/Highlighted";
 import type { Topic } from "./comments/topics";

@@ -23,12 +23,9 @@ export function AudienceEstimate({ definition: { audience, percent } }: { defini
   return <Estimate request={JSON.stringify({ audience, percent })} />;
 }
 
-/** The node warns in these words if the audience may test a token's tags. */
-const TAGS_UNKNOWN = "known only while a user is connected";
-
-function describeSize({ exact, users, known, warnings }: Schemas["AudienceEstimate"]): string {
+function describeSize({ exact, users, known, needs_tags }: Schemas["AudienceEstimate"]): string {
   const size = `${formatNumber(users)} of ${plural(known, "known user")}`;
-  if (warnings?.some((warning) => warning.includes(TAGS_UNKNOWN))) return `Unknown until users connect: ${size} so far`;
+  if (needs_tags) return `Unknown until users connect: ${size} so far`;
   return exact ? size : `About ${size}`;
 }
 

@@ -8,7 +8,7 @@ import { Loaded } from "@/ui/Page";
 import { answerFiltersOf, matchText } from "./answerFilters";
 import { DeleteDialog } from "./DeleteDialog";
 import { NotificationDialog } from "./NotificationDialog";
-import { type Reader, type Webhook, webhooksQuery } from "./queries";
+import { coversCampaign, type Reader, type Webhook, webhooksQuery } from "./queries";
 import { ReplayDialog } from "./ReplayDialog";
 import { type WebhookAction, WebhookCard } from "./WebhookCard";
 
@@ -19,8 +19,7 @@ export function CampaignNotifications({ campaign }: { campaign: Campaign }): Rea
   const query = useQuery({
     ...webhooksQuery,
     refetchInterval: REFRESH_MS,
-    select: (all) =>
-      all.filter(({ format, campaigns }) => format && (campaigns.length === 0 || campaigns.includes(campaign.id))),
+    select: (all) => all.filter((webhook) => webhook.format && coversCampaign(webhook, campaign.id)),
   });
   const [dialog, setDialog] = useState<OpenDialog | null>(null);
   const close = (): void => setDialog(null);

@@ -1,8 +1,8 @@
 import { useMutation } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { api } from "@/api/client";
-import { plural } from "@/lib/format";
 import { Dialog } from "@/ui/Dialog";
+import { describeBacklog } from "./backlog";
 import { type Reader, refreshReaders, refreshWebhooks, type Webhook } from "./queries";
 
 interface DeleteDialogProps {
@@ -34,7 +34,7 @@ export function DeleteDialog({ target, onDeleted, onClose }: DeleteDialogProps):
           ? `No more outcomes will be sent to ${target.url}. The webhook's ${target.format ? "URL" : "URL, secret"} and position are deleted.`
           : "The reader's position is deleted, and outcomes are no longer retained for it."}
       </p>
-      {target.behind > 0 && <p>It still has a backlog of {plural(target.behind, "outcome")}.</p>}
+      {target.behind > 0 && <p>Its backlog: {describeBacklog(target)}.</p>}
     </Dialog>
   );
 }

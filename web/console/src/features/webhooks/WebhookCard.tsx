@@ -7,6 +7,7 @@ import { Button } from "@/ui/Button";
 import { Menu } from "@/ui/Menu";
 import { Badge, ErrorNotice, Notice } from "@/ui/Notice";
 import { Card, Facts } from "@/ui/Page";
+import { describeBacklog } from "./backlog";
 import { partialAfterOf } from "./PartialAfterField";
 import type { Webhook } from "./queries";
 import { CHAT_SERVICES } from "./settings";
@@ -65,7 +66,7 @@ export function WebhookCard({
           Outcomes: webhook.outcomes.map(outcomeLabel).join(", ") || defaultOutcomes,
           "Only for": webhook.campaigns.length > 0 && formatList(webhook.campaigns),
           Answers: webhook.match && (matchLabel ?? <code>{JSON.stringify(webhook.match)}</code>),
-          Backlog: webhook.behind === 0 ? "None" : plural(webhook.behind, "outcome"),
+          Backlog: describeBacklog(webhook),
           Sent: plural(webhook.sent, "outcome"),
           "Last sent": webhook.last_sent_at && formatTimestamp(webhook.last_sent_at),
           "Rejected and skipped": webhook.last_rejected_at && (
@@ -77,13 +78,21 @@ export function WebhookCard({
         }}
       />
       {test.isPending && <Notice>Sending a test…</Notice>}
-      {test.data && <Notice tone={test.data.delivered ? "good" : "danger"}>{describeTest(test.data)}</Notice>}
+      {test.data && <TestNotice result={test.data} state={state} />}
       <ErrorNotice error={test.error} />
     </Card>
   );
 }
 
-function describeTest({ delivered, status, error, took_ms }: Schemas["TestAnswer"]): string {
+function TestNotice({ result, state }: { result: Schemas["TestAnswer"]; state: Webhook["state"] }): ReactNode {
+  const { delivered, status, error, took_ms } = result;
   const response = `the receiver returned ${status} in ${formatNumber(took_ms)} ms`;
-  return delivered ? `The test succeeded: ${response}.` : `The test failed: ${error ?? response}.`;
+  if (!delivered) return <Notice tone="danger">The test failed: {error ?? response}.</Notice>;
+  if (state === "active") return <Notice tone="good">The test succeeded: {response}.</Notice>;
+  return (
+    <Notice tone="warning">
+      The test succeeded: {response}. A test does not send the backlog, so the status stays “{humanize(state)}” until
+      the receiver accepts a real message. To retry now, choose Edit and then Save.
+    </Notice>
+  );
 }

@@ -6,6 +6,9 @@ import type { Schemas } from "@/api/types";
 export type Webhook = Schemas["WebhookAnswer"];
 export type Reader = Schemas["ReaderAnswer"];
 
+export const coversCampaign = ({ campaigns }: Webhook, id: string): boolean =>
+  campaigns.length === 0 || campaigns.includes(id);
+
 export const webhooksQuery = queryOptions({
   queryKey: ["webhooks"],
   queryFn: async ({ signal }) => (await bodyOf(api.GET("/v1/webhooks", { signal }))).webhooks,

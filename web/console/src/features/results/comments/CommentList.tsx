@@ -1,9 +1,8 @@
 import { type ReactNode, useState } from "react";
 import { UserLink } from "@/features/users/UserLink";
-import { plural } from "@/lib/format";
+import { formatUtcDate, plural } from "@/lib/format";
 import { Button } from "@/ui/Button";
 import { Loaded } from "@/ui/Page";
-import { formatUtcDate } from "../filters/dates";
 import { type Filter, narrow } from "../filters/filter";
 import { ResponsesLink } from "../filters/ResponsesLink";
 import { type ResponseLine, useResponses, useSummary } from "../queries";

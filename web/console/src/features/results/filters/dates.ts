@@ -66,14 +66,6 @@ export function periodsBetween(first: string, last: string, interval: Interval):
 
 const dayFormat = new Intl.DateTimeFormat("en-GB", { timeZone: "UTC", dateStyle: "medium" });
 
-const timeFormat = new Intl.DateTimeFormat("en-GB", { timeZone: "UTC", dateStyle: "medium", timeStyle: "short" });
-
-/** `15 Jan 2027`. A response shows the day by which a date range selects it. */
-export const formatUtcDate = (ms: number): string => dayFormat.format(ms);
-
-/** `15 Jan 2027, 14:02 UTC` */
-export const formatUtcDateTime = (ms: number): string => `${timeFormat.format(ms)} UTC`;
-
 /** `15 Jan 2027`, `W03 2027`, `Jan 2027` or `Q1 2027` */
 export function formatPeriod(period: string, interval: Interval): string {
   if (interval === "week" || interval === "quarter") return period.split("-").reverse().join(" ");
