@@ -6,8 +6,7 @@ import { openBrowser } from "./lib/browser.mjs";
 import {
   button,
   checkPage,
-  chooseDownload,
-  download,
+  downloadWorkbook,
   expectText,
   field,
   link,
@@ -154,8 +153,8 @@ test("responses and their spreadsheet have topics, and an opened topic marks its
   await expectText(row, "Price, Speed");
   await expectText(page.locator("mark"), /^料金 pric PRIC$/);
   await checkPage(page, "comments-opened");
-  const { text } = await download(page, () => chooseDownload(page, "Download spreadsheet"));
-  assert.match(text, /^ann,.*"Price, Speed"/m);
+  const { rows } = await downloadWorkbook(page);
+  assert.equal(rows.find(([user]) => user === "ann").at(-1), "Price\nSpeed");
   await putTopics(node, [price, { ...SPEED, name: "Latency" }]);
   await expectText(row, "Price, Latency");
   await link(page, "Results").click();

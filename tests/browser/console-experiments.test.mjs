@@ -10,6 +10,7 @@ import {
   chooseDownload,
   definitionOf,
   download,
+  downloadWorkbook,
   expectText,
   field,
   link,
@@ -154,6 +155,8 @@ test("a running experiment reports its verdict, and keeps its weights", async (t
   const download = page.waitForEvent("download");
   await chooseDownload(page, "Export assignments");
   assert.match(await readFile(await (await download).path(), "utf8"), new RegExp(`^${users.get("control")},none,`, "m"));
+  const { rows } = await downloadWorkbook(page, "Download assignments");
+  assert.equal(rows.find(([user]) => user === users.get("control"))[1], "none");
   await button(page, "Ship winner").click();
   await field(page.getByRole("dialog"), "Winner").selectOption("b");
   await expectText(page.getByRole("dialog"), /do not show that this variant converts better/);

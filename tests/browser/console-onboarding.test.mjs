@@ -6,9 +6,9 @@ import { openBrowser } from "./lib/browser.mjs";
 import {
   button,
   checkPage,
-  chooseDownload,
   definitionOf,
   download,
+  downloadWorkbook,
   expectText,
   field,
   link,
@@ -189,9 +189,9 @@ test("a running tour starts to record its stops, and its results name the users 
   await expectText(region(page, "Comparison"), "admin 100% 0% 2 0% 0% 0% guest 0% 50% 2 50% 100% 0%");
   await checkPage(page, "onboarding-results");
 
-  const spreadsheet = await download(page, () => chooseDownload(page, "Download spreadsheet"));
-  assert.match(spreadsheet.text, /,1\. Welcome,2\. Find anything,3\. Invite your team,Status,role\r\n/);
-  assert.match(spreadsheet.text, /^cat,[^,]+,Seen,Target missing,,dismissed,guest$/m);
+  const { headings, rows } = await downloadWorkbook(page);
+  assert.deepEqual(headings.slice(2), ["1. Welcome", "2. Find anything", "3. Invite your team", "Status", "role"]);
+  assert.deepEqual(rows.find(([user]) => user === "cat").slice(2), ["Seen", "Target missing", null, "dismissed", "guest"]);
   const lastSteps = await download(page, () => button(page, "Export CSV").click());
   assert.match(lastSteps.text, /^early,.*,Invite your team$/m);
 

@@ -7,6 +7,7 @@ import {
   button,
   chooseDownload,
   download,
+  downloadWorkbook,
   expectText,
   field,
   link,
@@ -48,7 +49,7 @@ after(() => {
 });
 
 const open = (t, path, options) => openConsole(t, browser, node, { path: `/campaigns/${path}`, ...options });
-const downloadNames = (page) => download(page, () => chooseDownload(page, "Download with names and email addresses"));
+const downloadNames = (page) => downloadWorkbook(page, "Download with names and email addresses");
 
 async function addFilter(page, subject, condition, value) {
   await button(page, "Add filter").click();
@@ -107,17 +108,22 @@ test("a viewer downloads the detractors with their names and addresses", async (
   const page = await open(t, "nps", { key: READ_KEY });
   await link(page, "Detractors").click();
   await region(page, "Responses").waitFor();
-  const { name, text } = await downloadNames(page);
-  assert.equal(name, "nps-filtered-with-names.csv");
-  assert.match(text, /^.*,Name,Email.*\r\nann.*,Ann Example,ann@client\.example.*\r\n$/);
+  const { name, headings, rows } = await downloadNames(page);
+  assert.equal(name, "nps-filtered-with-names.xlsx");
+  assert.deepEqual(
+    [headings, ...rows].map((row) => row.slice(-2).join()),
+    ["Name,Email", "Ann Example,ann@client.example"],
+  );
+  const { text } = await download(page, () => chooseDownload(page, "Export with names and email addresses as CSV"));
+  assert.match(text, /^.*,name,email,.*\r\nann.*,Ann Example,ann@client\.example.*\r\n$/);
 });
 
 test("a tour's download with names keeps a column for each stop", async (t) => {
   await putCampaign(node.api, "tour", { kind: "tour", record_stops: true, stops: [{ title: "A" }, { title: "B" }] });
   await people.answer("ann", "tour", 2, { $stops: ["seen", "missing"] });
-  const { text } = await downloadNames(await open(t, "tour/responses"));
-  assert.match(text, /,Seen,Target missing,/);
-  assert.match(text, /,Ann Example,ann@client\.example/);
+  const { rows } = await downloadNames(await open(t, "tour/responses"));
+  assert.match(rows.join(), /,Seen,Target missing,/);
+  assert.match(rows.join(), /,Ann Example,ann@client\.example/);
 });
 
 test("results split and filter by a property of the triggering event", async (t) => {

@@ -8,6 +8,7 @@ import {
   checkPage,
   chooseDownload,
   download,
+  downloadWorkbook,
   expectText,
   field,
   link,
@@ -108,10 +109,10 @@ test("an added question counts only those who were asked, and the page is the la
 
   await link(page, "Responses").click();
   await expectText(rowOf(page, "dee"), /Admin Fast \/billing$/);
-  for (const label of ["Export CSV", "Download spreadsheet"]) {
-    const { text } = await download(page, () => chooseDownload(page, label));
-    assert.match(text, /^[^\n]*,(\$page|Page)\r\n.*,\/billing\r\n/s);
-  }
+  const { text } = await download(page, () => chooseDownload(page, "Export CSV"));
+  assert.match(text, /^[^\n]*,\$page\r\n.*,\/billing\r\n/s);
+  const sheet = await downloadWorkbook(page);
+  assert.deepEqual([sheet.headings.at(-1), sheet.rows.find(([user]) => user === "dee").at(-1)], ["Page", "/billing"]);
   await node.api.call("DELETE", "/v1/campaigns/nps/responses/ann");
   await page.goto(`${node.url}/console#/campaigns/nps`);
   await expectText(stat(page, "Responses"), "Responses 4");
@@ -152,8 +153,7 @@ test("respondents have names, which load only on screen and are not in the sprea
   const page = await open("/nps/responses", { key: READ_KEY });
   await link(page, "b@example.com").waitFor();
   assert.equal(await link(page, MARKUP).getAttribute("href"), "#/users/ann");
-  const { text } = await download(page, () => chooseDownload(page, "Download spreadsheet"));
-  assert.doesNotMatch(text, /example\.com|bold/);
+  assert.doesNotMatch((await downloadWorkbook(page)).rows.join(), /example\.com|bold/);
   await link(page, "oldest").scrollIntoViewIfNeeded();
   await link(page, "Olga").waitFor();
   assert.equal(await page.getByRole("checkbox").or(button(page, "Delete response")).count(), 0);
@@ -227,13 +227,12 @@ test("downloads keep words and decimal commas after an edit", async (t) => {
   await expectText(region(page, "Responses"), /Hours .* \(removed\).* Alerts/);
   const raw = await download(page, () => chooseDownload(page, "Export CSV"));
   assert.match(raw.text, /;"3,5";.*;Alerts \(removed\)\r\n/);
-  const { text } = await download(page, () => chooseDownload(page, "Download spreadsheet"));
-  assert.match(text, /;Alerts.*;"3,5";/);
-  assert.doesNotMatch(text, /item_/);
+  const { headings, rows } = await downloadWorkbook(page);
+  assert.ok(rows[0].includes("Alerts") && rows[0].includes(3.5), rows.join());
+  assert.doesNotMatch([headings, rows].join(), /item_/);
 });
 
-// The console finds the number columns by their headings, so it must know each suffix that the node adds.
-test("decimal commas find the node's headings for repeated, removed and reserved titles", async (t) => {
+test("numbers stay numbers under repeated, removed and reserved titles", async (t) => {
   const { node, people, open } = await setUp(t);
   const number = (id, title = "Hours") => ({ id, type: "text", input: "number", title });
   const kept = [number("a"), number("b"), number("c", "language")];
@@ -242,8 +241,8 @@ test("decimal commas find the node's headings for repeated, removed and reserved
   await putCampaign(node.api, "titles", survey(...kept), { engagement: { steps: 3 } });
   const page = await open("/titles/responses", { locale: "de-DE" });
   await expectText(region(page, "Responses"), /\(removed\).* ann /);
-  const { text } = await download(page, () => chooseDownload(page, "Download spreadsheet"));
-  assert.equal(text.match(/"\d,5"/g)?.length, 5, text);
+  const { rows } = await downloadWorkbook(page);
+  assert.deepEqual(rows[0].slice(2).filter(Number.isFinite), [1.5, 2.5, 3.5, 4.5, 5.5]);
 });
 
 test("a goal with conversions gets no warning after a restart", async (t) => {

@@ -9,6 +9,7 @@ import {
   chooseDownload,
   definitionOf,
   download,
+  downloadWorkbook,
   expectText,
   field,
   link,
@@ -59,8 +60,8 @@ const visit = (page, path) => page.goto(`${node.url}/console#/campaigns/${path}`
 const stat = (page, name) => page.getByRole("figure", { name, exact: true });
 const rowOf = (page, user) => page.getByRole("row").filter({ has: link(page, user) });
 
-async function exportRows(page, label = "Export CSV", start = chooseDownload) {
-  const { name, text } = await download(page, () => start(page, label));
+async function exportRows(page) {
+  const { name, text } = await download(page, () => chooseDownload(page, "Export CSV"));
   const [header, ...rows] = text.split("\r\n").slice(0, -1);
   return { name, header, rows: rows.sort() };
 }
@@ -236,9 +237,15 @@ test("the export suits the locale, and can fail or be cancelled", async (t) => {
   await people.answer("ann", "sheet", 3, { constructor: ["web", "app"], size: 3.5, why: "1.5", $lang: "en" });
   await visit(page, "sheet/responses");
   await rowOf(page, "ann").waitFor();
-  const sheet = await exportRows(page, "Download spreadsheet");
-  assert.equal(sheet.header, "\ufeffUser;Time (UTC);Where?;Where? (other);Size;Why?;Language;Status;plan");
-  assert.match(sheet.rows[0], /^ann;\d{4}-\d\d-\d\d [\d:]{8};"In the web, In the app";;"3,5";1.5;en;completed;pro$/);
+  // A proxy has ended an aborted workbook normally.
+  const cut = (route) => route.fulfill({ contentType: route.request().headers().accept, body: "PK" });
+  await page.route(/responses\?include=topics$/, cut, { times: 1 });
+  await chooseDownload(page, "Download spreadsheet");
+  await expectText(page.getByRole("alert"), "no file was saved. The download was interrupted");
+  const sheet = await downloadWorkbook(page);
+  assert.deepEqual([sheet.name, files.length], ["sheet.xlsx", 2]);
+  assert.equal(sheet.headings.join(), "User,Time (UTC),Where?,Where? (other),Size,Why?,Language,Status,plan");
+  assert.deepEqual(sheet.rows[0].toSpliced(1, 1), ["ann", "In the web\nIn the app", null, 3.5, "1.5", "en", "completed", "pro"]);
 });
 
 test("answers keep their meaning after an edit", async (t) => {
@@ -295,9 +302,9 @@ test("a click rate is a share of the users who were shown the variant", async (t
   await addFilter(page, "Button clicked", "Later");
   await expectText(stat(page, "Clicks"), "0 Of 2 in total");
   await expectText(region(page, "Clicks by variant"), new RegExp(`Not filtered .*${table}`));
-  const { header, rows } = await exportRows(page, "Download spreadsheet");
-  assert.equal(header, "\ufeffUser,Time (UTC),Button,Status,Variant");
-  assert.match(rows.join(), new RegExp(`^${b[0].user},[\\d :-]{19},Later,completed,b$`));
+  const { headings, rows } = await downloadWorkbook(page);
+  assert.equal(headings.join(), "User,Time (UTC),Button,Status,Variant");
+  assert.match(rows.join(), new RegExp(`^${b[0].user},[\\d.]+,Later,completed,b$`));
 });
 
 test("empty results name what is missing", async (t) => {
@@ -346,8 +353,11 @@ test("a tour has named steps, and exports its users", async (t) => {
   const page = await open(t, "tour");
   await page.getByText("Delivery totals").click();
   await expectText(region(page, "Funnel"), /1\. Search 2 .* 2\. Share 1 .* Dismissed 1/);
-  const { rows } = await exportRows(page, "Export CSV", (_, label) => press(button(page, label)));
+  const { rows } = await exportRows(page);
   assert.match(rows.join(" "), /^ann,2,completed,.*,Share bob,1,dismissed,.*,Search$/);
+  const sheet = await downloadWorkbook(page);
+  assert.equal(sheet.headings.join(), "User,Time (UTC),Status,Finished steps,Last finished stop");
+  assert.match(sheet.rows.sort().join(" "), /^ann,[\d.]+,completed,2,Share bob,[\d.]+,dismissed,1,Search$/);
   await checkPage(page, "results-tour");
 });
 

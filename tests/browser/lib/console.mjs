@@ -7,6 +7,7 @@ import { complaints, shot } from "./browser.mjs";
 import { EDITOR_KEY } from "./tokens.mjs";
 import { barriers } from "./ui-axe.mjs";
 import { DEADLINE_MS, until } from "./wait.mjs";
+import { rowsOf } from "./workbook.mjs";
 
 const DESKTOP = { width: 1280, height: 800 };
 const PHONE = { width: 390, height: 800 };
@@ -97,6 +98,13 @@ export async function chooseDownload(page, name) {
 export async function download(page, start) {
   const [file] = await Promise.all([page.waitForEvent("download"), start()]);
   return { name: file.suggestedFilename(), text: await readFile(await file.path(), "utf8") };
+}
+
+/** Chooses a workbook in the Download menu, and returns its file name, its headings and its other rows. */
+export async function downloadWorkbook(page, label = "Download spreadsheet") {
+  const [file] = await Promise.all([page.waitForEvent("download"), chooseDownload(page, label)]);
+  const [headings, ...rows] = rowsOf(await readFile(await file.path()));
+  return { name: file.suggestedFilename(), headings, rows };
 }
 
 /**

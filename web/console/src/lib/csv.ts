@@ -24,7 +24,7 @@ const JSON_STRING = /"(?:[^"\\]|\\.)*"/g;
 const unicodeEscape = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
 
 /** Escapes control characters, and puts an apostrophe wherever a formula could start. */
-export const escapeText = (text: string): string => text.replace(CONTROL, unicodeEscape).replace(FORMULA_START, "'");
+const escapeText = (text: string): string => text.replace(CONTROL, unicodeEscape).replace(FORMULA_START, "'");
 
 /**
  * Escapes a cell of a file with semicolons. If a spreadsheet splits that file at commas, quotes have no effect and every

@@ -11,40 +11,47 @@ import { Button } from "@/ui/Button";
 import { Menu } from "@/ui/Menu";
 import { Notice } from "@/ui/Notice";
 import { type SheetOptions, toSpreadsheet } from "./export/spreadsheet";
+import { readWorkbook, WORKBOOK } from "./export/workbook";
 
-export interface CsvFile {
+export interface ExportFile {
   label: string;
+  /** The extension selects the format: `.xlsx` or `.csv`. */
   fileName: string;
+  /** How to adapt a CSV file. */
   sheet?: Partial<SheetOptions>;
-  request: (signal: AbortSignal) => Promise<Response>;
+  request: (signal: AbortSignal, accept: string) => Promise<Response>;
 }
 
-/** Returns the file of an experiment's assignments, if the campaign has any. */
-export function assignmentsOf(campaign: Campaign): CsvFile[] {
+/** Returns the files of an experiment's assignments, if the campaign has any. */
+export function assignmentsOf(campaign: Campaign): ExportFile[] {
   const { id, archived_at, deleted_at } = campaign;
   if (!hasExperiment(campaign) || archived_at || deleted_at) return [];
-  const options = { params: { path: { id } }, headers: { accept: "text/csv" }, parseAs: "stream" } as const;
-  const request = async (signal: AbortSignal): Promise<Response> =>
-    (await api.GET("/v1/campaigns/{id}/assignments", { ...options, signal })).response;
+  const options = { params: { path: { id } }, parseAs: "stream" } as const;
+  const request = async (signal: AbortSignal, accept: string): Promise<Response> =>
+    (await api.GET("/v1/campaigns/{id}/assignments", { ...options, headers: { accept }, signal })).response;
+  const name = `assignments-${safeName(id)}`;
   return [
-    { label: "Export assignments", fileName: `assignments-${safeName(id)}.csv`, sheet: { isInWords: true }, request },
+    { label: "Download assignments", fileName: `${name}.xlsx`, request },
+    { label: "Export assignments as CSV", fileName: `${name}.csv`, sheet: { keepsColumns: true }, request },
   ];
 }
 
-/** A menu of CSV files for spreadsheets, or a button for a single file. Shows progress, Cancel and errors. */
-export function Downloads({ files }: { files: CsvFile[] }): ReactNode {
+/** A menu of workbooks and CSV files, or a button for a single file. Shows progress, Cancel and errors. */
+export function Downloads({ files }: { files: ExportFile[] }): ReactNode {
   const [bytes, setBytes] = useState(0);
   const abort = useRef<AbortController>(null);
   useEffect(() => () => abort.current?.abort(), []);
   const { mutate, reset, isPending, error } = useMutation({
-    mutationFn: async ({ fileName, sheet, request, signal }: CsvFile & { signal: AbortSignal }) => {
+    mutationFn: async ({ fileName, sheet, request, signal }: ExportFile & { signal: AbortSignal }) => {
       const options = { questions: [], stops: [], ...sheet };
-      const file = await toSpreadsheet(await request(signal), options, setBytes);
+      const file = fileName.endsWith(".xlsx")
+        ? await readWorkbook(await request(signal, WORKBOOK), setBytes)
+        : await toSpreadsheet(await request(signal, "text/csv"), options, setBytes);
       signal.throwIfAborted();
       saveFile(fileName, file);
     },
   });
-  function start(file: CsvFile): void {
+  function start(file: ExportFile): void {
     abort.current?.abort();
     abort.current = new AbortController();
     setBytes(0);

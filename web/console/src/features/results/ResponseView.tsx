@@ -10,11 +10,11 @@ import { safeName } from "@/lib/files";
 import { ErrorNotice, Notice } from "@/ui/Notice";
 import { type CommentField, commentFieldsOf } from "./comments/fields";
 import { type Topic, topicsQuery } from "./comments/topics";
-import { assignmentsOf, type CsvFile, Downloads } from "./Downloads";
+import { assignmentsOf, Downloads, type ExportFile } from "./Downloads";
 import { FilterBar, PrintedFilters } from "./filters/FilterBar";
 import { type Filters, readFilters, TOPIC } from "./filters/filter";
 import { subjectsOf, tourSubjects } from "./filters/subjects";
-import { requestCsv, type Summary, useHistory, useSummary } from "./queries";
+import { exportRequest, type Summary, useHistory, useSummary } from "./queries";
 import { type History, withExtras } from "./questions/history";
 import { questionsOf, type ResultQuestion, stopTitlesOf, VARIANT } from "./questions/model";
 
@@ -72,25 +72,28 @@ export function ResponseView(props: { campaign: Campaign; children: (data: Respo
   const subjects =
     stops.length > 0 ? tourSubjects(attributes) : subjectsOf(questions, attributes, (hasComments && topics) || []);
   const name = selectionName(campaign.id, filters);
-  const files: CsvFile[] = [
+  const files: ExportFile[] = [
     {
       label: "Download spreadsheet",
-      fileName: `${name}.csv`,
-      sheet: { questions, stops, isInWords: true },
-      request: (signal) => requestCsv(campaign.id, { ...selection, columns: "words", include: "topics" }, signal),
+      fileName: `${name}.xlsx`,
+      request: exportRequest(campaign.id, { ...selection, include: "topics" }),
     },
     {
       label: "Download with names and email addresses",
-      fileName: `${name}-with-names.csv`,
-      sheet: { questions, stops, isInWords: true },
-      request: (signal) =>
-        requestCsv(campaign.id, { ...selection, columns: "words", include: "topics,name,email" }, signal),
+      fileName: `${name}-with-names.xlsx`,
+      request: exportRequest(campaign.id, { ...selection, include: "topics,name,email" }),
     },
     {
       label: "Export CSV",
       fileName: `responses-${name}.csv`,
       sheet: { questions, stops },
-      request: (signal) => requestCsv(campaign.id, selection, signal),
+      request: exportRequest(campaign.id, selection),
+    },
+    {
+      label: "Export with names and email addresses as CSV",
+      fileName: `responses-${name}-with-names.csv`,
+      sheet: { questions, stops },
+      request: exportRequest(campaign.id, { ...selection, include: "name,email" }),
     },
     ...assignmentsOf(campaign),
   ];

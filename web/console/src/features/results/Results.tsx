@@ -17,7 +17,7 @@ import { assignmentsOf, Downloads } from "./Downloads";
 import { EmptyResults } from "./EmptyResults";
 import { Funnel } from "./Funnel";
 import { readFilters } from "./filters/filter";
-import { requestCsv, useResponses, useSummary, withCountsOf } from "./queries";
+import { exportRequest, useResponses, useSummary, withCountsOf } from "./queries";
 import { answerTo } from "./questions/answers";
 import { GridCard } from "./questions/GridCard";
 import { questionsOf, stopTitlesOf } from "./questions/model";
@@ -123,8 +123,9 @@ function DeliveryResults({ campaign }: { campaign: Campaign }): ReactNode {
     label: "Export CSV",
     fileName: `users-${safeName(id)}.csv`,
     sheet: { questions: questionsOf(payload), stops: stopTitlesOf(payload) },
-    request: (signal: AbortSignal) => requestCsv(id, null, signal),
+    request: exportRequest(id, null),
   };
+  const spreadsheet = { label: "Download spreadsheet", fileName: `users-${safeName(id)}.xlsx`, request: users.request };
   return (
     <>
       <div className="heading">
@@ -134,7 +135,7 @@ function DeliveryResults({ campaign }: { campaign: Campaign }): ReactNode {
             The export lists each user's last step, for as long as outcomes are retained.
           </p>
         </div>
-        <Downloads files={followsResponses ? [users] : [users, ...assignmentsOf(campaign)]} />
+        <Downloads files={followsResponses ? [users] : [spreadsheet, users, ...assignmentsOf(campaign)]} />
       </div>
       {filters.isActive && !followsResponses && (
         <Notice>This campaign has no responses, so the filters in this link do not apply.</Notice>

@@ -118,15 +118,16 @@ export function useHistory({ id, revision, created_at, engagement, variants }: C
   return { history: stored.length > 0 ? stored : [current], error };
 }
 
-/** Requests the selected responses as CSV. Without a selection, it requests one row per user with the last step. */
-export async function requestCsv(
+/** Returns a request for the selected responses. Without a selection, it asks for each user's last step. */
+export function exportRequest(
   id: string,
-  selection: (Selection & { columns?: "words"; include?: string }) | null,
-  signal: AbortSignal,
-): Promise<Response> {
-  const options = { headers: { accept: "text/csv" }, parseAs: "stream", signal } as const;
-  const call = selection
-    ? api.GET("/v1/campaigns/{id}/responses", { params: { path: { id }, query: selection }, ...options })
-    : api.GET("/v1/campaigns/{id}/answers", { params: { path: { id } }, ...options });
-  return (await call).response;
+  selection: (Selection & { include?: string }) | null,
+): (signal: AbortSignal, accept: string) => Promise<Response> {
+  return async (signal, accept) => {
+    const options = { headers: { accept }, parseAs: "stream", signal } as const;
+    const call = selection
+      ? api.GET("/v1/campaigns/{id}/responses", { params: { path: { id }, query: selection }, ...options })
+      : api.GET("/v1/campaigns/{id}/answers", { params: { path: { id } }, ...options });
+    return (await call).response;
+  };
 }

@@ -2,16 +2,15 @@
 // Only the page stays last.
 
 import Papa from "papaparse";
-import { escapeText, toCsv } from "@/lib/csv";
+import { toCsv } from "@/lib/csv";
 import { fieldsOf, formatAnswer, own, PAGE, type ResultQuestion } from "../questions/model";
-import { STOP_LABELS, STOPS } from "../tour/stops";
 
 export interface SheetOptions {
   questions: ResultQuestion[];
   /** The titles of a tour's stops. */
   stops: string[];
-  /** The node's columns are readable already, except for a tour's stops. */
-  isInWords?: boolean;
+  /** Adds no columns. */
+  keepsColumns?: boolean;
   /** Defaults to the browser's locale. */
   locale?: string;
 }
@@ -20,12 +19,6 @@ const BYTE_ORDER_MARK = "\ufeff";
 const NEWLINE = "\r\n";
 const DECIMAL = /^-?\d*\.\d+(?:e[+-]?\d+)?$/i;
 const NEGATIVE_NUMBER = /^-(?:\d+[.,]?\d*|[.,]\d+)(?:e[+-]?\d+)?$/i;
-/** The node and the console append these to the titles of removed questions, and to repeated titles. */
-const TITLE_SUFFIX = /(?: \((?:removed|(?:question|revision|variant) [^()]+)\))+$/;
-/** The node replaces a placeholder in a title with its fallback. */
-const PLACEHOLDER = /\{\{[^|{}]*\|?([^{}]*)\}\}/g;
-/** The column in words that has all data of a campaign without questions. */
-const ANSWER_COLUMN = 2;
 const JSON_COLUMNS = ["data", "attributes"];
 
 /** Returns the length of the complete records at the start of `text`. */
@@ -103,30 +96,6 @@ function extendRow(
   return cells;
 }
 
-/** Replaces the JSON in the answer column of a tour with one column per stop. */
-function spreadStops(row: string[], isHeader: boolean, titles: string[]): string[] {
-  const stops = parseFields(row[ANSWER_COLUMN] ?? "")[STOPS];
-  const cells = titles.map((title, index) => {
-    if (isHeader) return `${index + 1}. ${title}`;
-    const stop: unknown = Array.isArray(stops) ? stops[index] : undefined;
-    return typeof stop === "string" ? (own(STOP_LABELS, stop) ?? "") : "";
-  });
-  return row.toSpliced(ANSWER_COLUMN, 1, ...cells);
-}
-
-const stemOf = (title: string): string =>
-  title.replace(TITLE_SUFFIX, "").replace(PLACEHOLDER, "$1").replaceAll(" ", "");
-
-/** Returns whether each column in words holds a number question. Questions with equal titles are paired in order. */
-function findNumberColumns(header: string[], { questions }: SheetOptions): boolean[] {
-  const titles = header.map((name, index) => (index === 0 ? null : stemOf(name)));
-  return titles.map((title, index) => {
-    const candidates = questions.filter((question) => stemOf(escapeText(question.title)) === title);
-    const question = candidates[titles.slice(0, index).filter((other) => other === title).length] ?? candidates.at(-1);
-    return question?.type === "text" && question.isNumber;
-  });
-}
-
 const findJsonColumns = (header: string[]): number[] =>
   header.flatMap((name, index) => (JSON_COLUMNS.includes(name) ? index : []));
 
@@ -141,15 +110,9 @@ export async function toSpreadsheet(
   const delimiter = hasDecimalComma ? ";" : ",";
   const parts: BlobPart[] = [BYTE_ORDER_MARK];
   let header: string[] | undefined;
-  let isNumber: boolean[] | undefined;
   function convert(row: string[]): string[] {
     header ??= row;
-    if (options.isInWords) {
-      const words = options.stops.length > 0 ? spreadStops(row, row === header, options.stops) : row;
-      if (!hasDecimalComma) return words;
-      isNumber ??= findNumberColumns(header, options);
-      return words.map((cell, index) => (isNumber?.[index] && DECIMAL.test(cell) ? cell.replace(".", ",") : cell));
-    }
+    if (options.keepsColumns) return row;
     const cells = row === header ? extendHeader(row, options) : extendRow(row, header, options, hasDecimalComma);
     if (header.at(-1) === PAGE) cells.push(...cells.splice(header.length - 1, 1));
     return cells;
@@ -157,7 +120,7 @@ export async function toSpreadsheet(
   for await (const rows of readRows(response, onProgress)) {
     if (rows.length === 0) continue;
     const converted = rows.map(convert);
-    const jsonColumns = header && !options.isInWords ? findJsonColumns(header) : [];
+    const jsonColumns = header ? findJsonColumns(header) : [];
     const csv = toCsv(converted, { delimiter, jsonColumns, isSignedNumber: (cell) => NEGATIVE_NUMBER.test(cell) });
     // The browser can move blobs to disk, but keeps strings in memory.
     parts.push(new Blob([csv, NEWLINE]));
