@@ -10,6 +10,7 @@ use tracing::Level;
 
 use super::escape;
 use crate::util::clock;
+pub(super) use crate::util::clock::rfc3339 as time;
 
 static IS_JSON_LOG: AtomicBool = AtomicBool::new(false);
 
@@ -70,12 +71,6 @@ pub(super) fn ignore_broken_pipe(printed: anyhow::Result<()>) -> anyhow::Result<
 /// Formats a count with a singular or plural noun.
 pub(super) fn count(count: u64, noun: &str) -> String {
     if count == 1 { format!("1 {noun}") } else { format!("{count} {noun}s") }
-}
-
-/// Formats milliseconds since the epoch as RFC 3339.
-pub(super) fn time(ms: u64) -> String {
-    // RFC 3339 cannot represent years after 9999.
-    if ms < 253_402_300_800_000 { format!("{:.0}Z", clock::utc(ms)) } else { format!("{ms} ms") }
 }
 
 /// Prints a table of text from users, with control characters escaped.

@@ -153,6 +153,12 @@ pub fn utc(unix_ms: u64) -> DateTime {
     civil::datetime(1970, 1, 1, 0, 0, 0, 0).saturating_add(Duration::from_millis(unix_ms))
 }
 
+/// Formats milliseconds since the epoch as RFC 3339, in whole seconds.
+pub(crate) fn rfc3339(unix_ms: u64) -> String {
+    // RFC 3339 cannot represent years after 9999.
+    if unix_ms < 253_402_300_800_000 { format!("{:.0}Z", utc(unix_ms)) } else { format!("{unix_ms} ms") }
+}
+
 /// Converts a past instant to cluster time, with sub-millisecond precision so that events can be ordered.
 #[must_use]
 pub(crate) fn cluster_time(at: Instant) -> SystemTime {

@@ -3,13 +3,6 @@
 //! A value that is not in canonical form is echoed on stderr as it was understood. A value with several possible
 //! meanings is rejected.
 
-mod number;
-mod duration;
-mod time_syntax;
-mod time;
-mod date_order;
-mod export_zone;
-mod past_time;
 #[cfg(test)]
 mod tests;
 
@@ -18,40 +11,16 @@ use std::ops::RangeInclusive;
 
 use clap::builder::TypedValueParser;
 
-pub(super) use self::date_order::{DateOrder, find_half_converted, with_slashes};
-use self::number::Decimal;
-pub(super) use self::past_time::past_time;
-pub(super) use self::time::DateAs;
 use super::output;
 use crate::config::Span;
 use crate::util::clock;
+use crate::util::input::number::{self, Decimal};
+pub(super) use crate::util::input::time::DateAs;
+use crate::util::input::{InputError, Reading, duration, time};
 
 const FOREVER: &str = "forever";
 /// The largest count in a value like `3m` that could be meant as months.
 const MONTHS_MAX: u64 = 12;
-
-#[derive(Debug, PartialEq, Eq, thiserror::Error)]
-enum InputError {
-    /// The text has several possible meanings.
-    #[error("ambiguous: {0}")]
-    Ambiguous(String),
-    #[error("{0}")]
-    Invalid(String),
-}
-
-/// A parsed value.
-#[derive(Clone, Debug, PartialEq)]
-struct Reading<T> {
-    value: T,
-    /// How the text was understood, unless it was in canonical form.
-    note: Option<String>,
-}
-
-impl<T> Reading<T> {
-    fn new(value: T, text: &str, canonical: String) -> Self {
-        Reading { value, note: (text != canonical).then_some(canonical) }
-    }
-}
 
 /// Wraps a parser and prints the note of its [`Reading`].
 #[derive(Clone)]

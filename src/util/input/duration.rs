@@ -23,7 +23,7 @@ const UNITS: [(i128, &[&str]); 8] = [
 ];
 
 /// Parses a duration into milliseconds. A month is 30 days and a year is 365 days.
-pub(super) fn parse_ms(text: &str) -> Result<u64, InputError> {
+pub(crate) fn parse_ms(text: &str) -> Result<u64, InputError> {
     let text = normalize(text);
     let lower = text.to_lowercase();
     if lower == "0" {

@@ -32,17 +32,17 @@ const ABBREVIATIONS: [(&str, &str, Option<i32>); 18] = [
 const SHARED_ABBREVIATIONS: [&str; 4] = ["ast", "bst", "cst", "ist"];
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct TimeFields {
-    pub(super) day: Day,
+pub(crate) struct TimeFields {
+    pub(crate) day: Day,
     /// The day of the week, counted from Monday as 0.
-    pub(super) weekday: Option<i8>,
-    pub(super) clock: Option<Clock>,
-    pub(super) offset_s: Option<i32>,
-    pub(super) zone: Option<String>,
+    pub(crate) weekday: Option<i8>,
+    pub(crate) clock: Option<Clock>,
+    pub(crate) offset_s: Option<i32>,
+    pub(crate) zone: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Day {
+pub(crate) enum Day {
     Date { year: i16, month: i8, day: i8 },
     Yesterday,
     Today,
@@ -50,15 +50,15 @@ pub(super) enum Day {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Clock {
-    pub(super) hour: i8,
-    pub(super) minute: i8,
-    pub(super) second: i8,
-    pub(super) millisecond: i32,
+pub(crate) struct Clock {
+    pub(crate) hour: i8,
+    pub(crate) minute: i8,
+    pub(crate) second: i8,
+    pub(crate) millisecond: i32,
 }
 
 /// Splits a text into its fields, and replaces a zone's abbreviation with its name and offset.
-pub(super) fn parse(text: &str) -> Result<TimeFields, InputError> {
+pub(crate) fn parse(text: &str) -> Result<TimeFields, InputError> {
     let fields = parse_as_written(text)?;
     let Some(name) = fields.zone.as_deref() else { return Ok(fields) };
     if let Some((_, zone, hours)) = ABBREVIATIONS.iter().find(|(abbreviation, ..)| *abbreviation == name) {
@@ -76,7 +76,7 @@ pub(super) fn parse(text: &str) -> Result<TimeFields, InputError> {
 }
 
 /// Returns a text in lower case without the weekday that it may start with.
-pub(super) fn without_weekday(text: &str) -> String {
+pub(crate) fn without_weekday(text: &str) -> String {
     let text = normalize(text).to_lowercase();
     let mut scanner = Scanner { rest: &text };
     if scanner.name(&WEEKDAYS).is_some() {
@@ -86,7 +86,7 @@ pub(super) fn without_weekday(text: &str) -> String {
 }
 
 /// Splits a text into its fields. The zone stays as it was written, in lower case.
-pub(super) fn parse_as_written(text: &str) -> Result<TimeFields, InputError> {
+pub(crate) fn parse_as_written(text: &str) -> Result<TimeFields, InputError> {
     let text = normalize(text).to_lowercase();
     let mut scanner = Scanner { rest: &text };
     let weekday = scanner.name(&WEEKDAYS);
@@ -102,7 +102,7 @@ pub(super) fn parse_as_written(text: &str) -> Result<TimeFields, InputError> {
     Ok(TimeFields { day, weekday, clock, offset_s, zone })
 }
 
-pub(super) fn not_a_time() -> InputError {
+pub(crate) fn not_a_time() -> InputError {
     let examples = "2027-01-15, 2027-01-15T09:00:00Z, \"15 Jan 2027 9:00 Europe/Berlin\" or \"in 2 hours\"";
     InputError::Invalid(format!("not a date or time; hint: write it like {examples}"))
 }

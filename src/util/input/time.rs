@@ -6,7 +6,7 @@ use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
 
 use super::time_syntax::{self, Clock, Day, TimeFields, not_a_time};
 use super::{InputError, Reading, duration};
-use crate::cli::output;
+use crate::util::clock;
 
 const EPOCH: DateTime = DateTime::constant(1970, 1, 1, 0, 0, 0, 0);
 /// A smaller number of milliseconds since the epoch is before 1974, and was probably meant as seconds or as a date.
@@ -14,22 +14,22 @@ const PLAUSIBLE_MS_MIN: u64 = 100_000_000_000;
 
 /// The instant that a date without a time stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::cli) enum DateAs {
+pub(crate) enum DateAs {
     StartOfDay,
     /// The following midnight, so that a period that ends on a date includes that day.
     EndOfDay,
 }
 
 /// Parses a time into milliseconds since the epoch.
-pub(super) fn read(text: &str, date_as: DateAs, now_ms: u64) -> Result<Reading<u64>, InputError> {
+pub(crate) fn read(text: &str, date_as: DateAs, now_ms: u64) -> Result<Reading<u64>, InputError> {
     if let Ok(value) = text.trim().parse::<u64>() {
         let note = (1..PLAUSIBLE_MS_MIN)
             .contains(&value)
-            .then(|| format!("{}; hint: a plain number is ms since the epoch; write a date like 2027-01-15", output::time(value)));
+            .then(|| format!("{}; hint: a plain number is ms since the epoch; write a date like 2027-01-15", clock::rfc3339(value)));
         return Ok(Reading { value, note });
     }
     if let Some(value) = relative(&text.trim().to_lowercase(), now_ms)? {
-        return Ok(Reading::new(value, text, output::time(value)));
+        return Ok(Reading::new(value, text, clock::rfc3339(value)));
     }
     let fields = time_syntax::parse(text)?;
     let zone = zone(&fields)?;
@@ -44,7 +44,7 @@ pub(super) fn read(text: &str, date_as: DateAs, now_ms: u64) -> Result<Reading<u
         (None, Some(_)) => format!("UTC{offset}"),
         (None, None) => "UTC, because no time zone was given".to_owned(),
     };
-    let canonical = output::time(value);
+    let canonical = clock::rfc3339(value);
     let note = (text != canonical).then(|| format!("{canonical} ({} {time_zone})", civil.strftime("%a %-d %b %Y %H:%M")));
     Ok(Reading { value, note })
 }
@@ -67,7 +67,7 @@ fn zone(fields: &TimeFields) -> Result<TimeZone, InputError> {
     named_zone(name)
 }
 
-pub(super) fn named_zone(name: &str) -> Result<TimeZone, InputError> {
+pub(crate) fn named_zone(name: &str) -> Result<TimeZone, InputError> {
     TimeZone::get(name).map_err(|_| {
         InputError::Invalid(if jiff::tz::db().is_definitively_empty() {
             "this machine has no time zone database; hint: install tzdata, or use an offset like +01:00".to_owned()
@@ -78,7 +78,7 @@ pub(super) fn named_zone(name: &str) -> Result<TimeZone, InputError> {
 }
 
 /// Returns the date and time on the zone's clocks.
-pub(super) fn civil(fields: &TimeFields, zone: &TimeZone, date_as: DateAs, now_ms: u64) -> Result<DateTime, InputError> {
+pub(crate) fn civil(fields: &TimeFields, zone: &TimeZone, date_as: DateAs, now_ms: u64) -> Result<DateTime, InputError> {
     let now = i64::try_from(now_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok()).ok_or_else(out_of_range)?;
     let today = zone.to_datetime(now).date();
     let date = match fields.day {
@@ -123,6 +123,6 @@ fn offset(fields: &TimeFields, zone: &TimeZone, civil: DateTime) -> Result<Offse
     }
 }
 
-pub(super) fn out_of_range() -> InputError {
+pub(crate) fn out_of_range() -> InputError {
     InputError::Invalid("the time is before 1970 or too far in the future".to_owned())
 }

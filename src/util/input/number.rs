@@ -9,7 +9,7 @@ const EXPONENT_MAX: u32 = 24;
 
 /// An exact decimal number: `digits / 10^scale`.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Decimal {
+pub(crate) struct Decimal {
     digits: i128,
     scale: u32,
 }
@@ -23,17 +23,17 @@ enum Fractions {
 
 impl Decimal {
     /// Parses a number that may have a fraction.
-    pub(super) fn parse(text: &str) -> Result<Decimal, InputError> {
+    pub(crate) fn parse(text: &str) -> Result<Decimal, InputError> {
         multiplied(&normalize(text).to_lowercase(), &MULTIPLIERS, Fractions::Valid)
     }
 
     /// Parses a number of units of the given size, without a multiplier, and returns the whole number of base units.
-    pub(super) fn scaled(text: &str, unit: i128) -> Result<Option<i128>, InputError> {
+    pub(crate) fn scaled(text: &str, unit: i128) -> Result<Option<i128>, InputError> {
         let fractions = if unit == 1 { Fractions::Invalid } else { Fractions::Valid };
         Ok(plain(text, fractions)?.times(unit)?.to_whole())
     }
 
-    pub(super) fn to_f64(self) -> f64 {
+    pub(crate) fn to_f64(self) -> f64 {
         self.digits as f64 / 10_i128.pow(self.scale) as f64
     }
 
@@ -48,17 +48,17 @@ impl Decimal {
 }
 
 /// Parses a whole number.
-pub(super) fn whole(text: &str) -> Result<i128, InputError> {
+pub(crate) fn whole(text: &str) -> Result<i128, InputError> {
     whole_with(text, &MULTIPLIERS)
 }
 
 /// Parses a size in bytes.
-pub(super) fn bytes(text: &str) -> Result<i128, InputError> {
+pub(crate) fn bytes(text: &str) -> Result<i128, InputError> {
     whole_with(text, &[&BYTE_UNITS[..], &MULTIPLIERS[..]].concat())
 }
 
 /// Trims the text, and replaces typographic and full-width characters with ASCII.
-pub(super) fn normalize(text: &str) -> String {
+pub(crate) fn normalize(text: &str) -> String {
     let ascii = |c: char| match c {
         '\u{2212}' | '\u{2010}'..='\u{2013}' => '-',
         '\u{2019}' => '\'',
