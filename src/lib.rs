@@ -49,6 +49,9 @@ pub mod edge;
 pub mod services;
 #[cfg(feature = "server")]
 #[doc(hidden)]
+pub(crate) mod lists;
+#[cfg(feature = "server")]
+#[doc(hidden)]
 pub(crate) mod backup;
 #[cfg(feature = "server")]
 #[doc(hidden)]

@@ -250,8 +250,9 @@ pub(crate) struct FinishedReply {
     /// How many users' finish times became earlier.
     #[serde(default)]
     pub backdated: u64,
-    /// How many of the users the node knows.
-    pub known: Option<u64>,
+    /// The campaigns that may select the users because of the import.
+    #[serde(default)]
+    pub follow_ups: Vec<String>,
     #[serde(default)]
     pub warnings: Vec<String>,
 }
@@ -375,9 +376,30 @@ impl Api {
 
     /// Marks up to 10,000 users as finished: `POST /v1/campaigns/{id}/finished`.
     #[cfg(feature = "server")]
-    pub(crate) async fn mark_finished(&self, id: &str, users: &[Value], undo: bool) -> Result<FinishedReply, ApiError> {
-        let request = self.request(Method::POST, &format!("{}/finished", path(id))).json(&json!({ "users": users, "undo": undo }));
+    pub(crate) async fn mark_finished(&self, id: &str, users: &[Value], undo: bool, keep_later: bool) -> Result<FinishedReply, ApiError> {
+        let body = json!({ "users": users, "undo": undo, "keep_later": keep_later });
+        let request = self.request(Method::POST, &format!("{}/finished", path(id))).json(&body);
         self.json_with_warnings(request, |reply: &mut FinishedReply| &mut reply.warnings).await
+    }
+
+    /// Like [`Api::mark_finished`], as a dry run.
+    #[cfg(feature = "server")]
+    pub(crate) async fn try_mark_finished(&self, id: &str, users: &[Value]) -> Result<FinishedReply, ApiError> {
+        self.json(self.request(Method::POST, &format!("{}/finished?dry_run=true", path(id))).json(&json!({ "users": users }))).await
+    }
+
+    /// Returns those of up to 10,000 IDs that the cluster knows: `POST /v1/lists/known`.
+    #[cfg(feature = "server")]
+    pub(crate) async fn known_users(
+        &self,
+        ids: &std::collections::BTreeSet<String>,
+    ) -> Result<std::collections::HashSet<String>, ApiError> {
+        #[derive(Deserialize)]
+        struct Known {
+            known: std::collections::HashSet<String>,
+        }
+        let request = self.request(Method::POST, "/v1/lists/known").json(&json!({ "users": ids }));
+        self.json::<Known>(request).await.map(|response| response.known)
     }
 
     pub(crate) async fn patch_campaign_with_status(&self, id: &str, change: &Value) -> Result<CampaignStatus, ApiError> {

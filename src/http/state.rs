@@ -31,6 +31,7 @@ use super::sso::Sso;
 use super::sso::key_sessions::KeySessions;
 use super::sso::login_link::LoginLink;
 use super::sso::logouts::Logouts;
+use crate::runtime::Lane;
 use crate::runtime::admission::overload::Overload;
 
 /// Longest chain of merged IDs to follow.
@@ -42,6 +43,7 @@ pub struct ApiParts {
     pub read: Arc<dyn Read>,
     pub owners: Arc<dyn Owners>,
     pub keys: ApiKeys,
+    pub background: Lane,
     pub bounds: Bounds,
     /// Deadline for committing a write.
     pub request_timeout: Duration,
@@ -62,6 +64,7 @@ pub struct Api {
     pub read: Arc<dyn Read>,
     pub owners: Arc<dyn Owners>,
     pub keys: ApiKeys,
+    pub(crate) background: Lane,
     /// `None` unless `auth.oidc` is configured.
     pub(crate) sso: Option<Arc<Sso>>,
     pub(crate) key_sessions: Option<KeySessions>,
@@ -99,6 +102,7 @@ impl Api {
             read: parts.read,
             owners: parts.owners,
             keys: parts.keys,
+            background: parts.background,
             sso: None,
             key_sessions: None,
             logouts: Arc::default(),

@@ -146,7 +146,7 @@ impl NodeCore {
         hooks: Arc<Hooks>,
     ) -> NodeCore {
         let ClusterParts { shards, registry, sessions, connections, runtime, .. } = components;
-        let mut api = Api::new(wiring::api(config, &clustered));
+        let mut api = Api::new(wiring::api(config, &clustered, &runtime));
         api.sso = Sso::new(config).map(Arc::new);
         api.key_sessions = KeySessions::new(config, &shards.identity().cluster_id);
         api.manual_url = config.http.manual_url.clone();

@@ -32,6 +32,7 @@ use crate::ledger::model::limits::Settings;
 use crate::ledger::model::time::Millis;
 use crate::ledger::model::version::Version;
 use crate::protocol::token::{KeyError, Rules, Verifier};
+use crate::runtime::Runtime;
 use crate::services::campaigns::{self, Campaigns};
 use crate::services::merges::Merges;
 use crate::services::webhooks::{self, Addresses, Hooks, HttpPost, Post, Sealer, SystemLookup};
@@ -205,7 +206,7 @@ pub(super) fn shared(shards: Arc<Shards>, owners: Arc<dyn Owners>, limits: Arc<s
     Shared { propose: shards.clone(), read: shards, owners, limits, terms, cluster_users: ClusterUsers::default() }
 }
 
-pub(super) fn api(config: &Config, clustered: &Clustered) -> ApiParts {
+pub(super) fn api(config: &Config, clustered: &Clustered, runtime: &Runtime) -> ApiParts {
     let Config { http, limits, auth, .. } = config;
     let request_timeout = http.request_timeout.duration();
     ApiParts {
@@ -213,6 +214,7 @@ pub(super) fn api(config: &Config, clustered: &Clustered) -> ApiParts {
         read: clustered.router.clone(),
         owners: clustered.directory.clone(),
         keys: ApiKeys::new(auth.api_keys.clone()),
+        background: runtime.background.clone(),
         bounds: Bounds {
             publishes_per_second: limits.publishes_per_second,
             requests_max: as_usize(limits.requests),

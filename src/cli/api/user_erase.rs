@@ -8,12 +8,12 @@ use clap::Args;
 use futures_util::{StreamExt as _, stream};
 use serde_json::json;
 
-use crate::cli::campaign::contents;
 use crate::cli::polling::with_retries;
 use crate::cli::progress::ProgressDisplay;
 use crate::cli::target::{Permission, Target};
-use crate::cli::user_list::ListOptions;
+use crate::cli::user_list::{ListFile, ListOptions};
 use crate::cli::{confirmation, escape, output, value_parsers};
+use crate::lists::Purpose;
 
 /// How many users are erased concurrently.
 const REQUESTS_MAX: usize = 16;
@@ -90,7 +90,7 @@ impl Erase {
     fn read_users(&self) -> anyhow::Result<BTreeSet<String>> {
         let mut users = BTreeSet::from_iter(self.users.iter().cloned());
         if let Some(file) = &self.file {
-            users.extend(self.list_options.read(&contents(file)?)?.ids());
+            users.extend(ListFile::open(file, Purpose::Ids, self.list_options.answers())?.read()?.ids());
         }
         if users.is_empty() {
             bail!("the list contains no users");

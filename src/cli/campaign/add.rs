@@ -5,11 +5,11 @@ use std::path::PathBuf;
 use anyhow::{Context as _, bail};
 use clap::Args;
 
-use super::contents;
 use crate::cli::polling::with_retries;
 use crate::cli::target::{Permission, Target};
-use crate::cli::user_list::ListOptions;
+use crate::cli::user_list::{self, ListFile, ListOptions};
 use crate::cli::{output, value_parsers};
+use crate::lists::Purpose;
 
 /// The maximum number of users per request.
 pub(super) const BATCH_USERS_MAX: usize = 10_000;
@@ -35,14 +35,15 @@ pub(super) struct Add {
 
 impl Add {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
+        let api = self.target.api(Permission::ManageCampaigns)?;
         let mut users = self.users.clone();
         if let Some(file) = &self.file {
-            users.extend(self.list_options.read(&contents(file)?)?.ids());
+            users.extend(ListFile::open(file, Purpose::Ids, self.list_options.answers())?.read_and_check(&api).await?.ids());
         }
         if users.is_empty() {
             bail!("the list contains no users");
         }
-        let api = self.target.api(Permission::ManageCampaigns)?;
+        user_list::report_known(&api, &users.iter().map(String::as_str).collect::<Vec<_>>()).await?;
         let (mut listed, mut known, mut rejected) = (0, 0, 0);
         let mut without_room = 0;
         for part in users.chunks(BATCH_USERS_MAX) {

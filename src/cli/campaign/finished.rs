@@ -1,28 +1,28 @@
 //! `engage campaign finished`: marks users who finished a campaign in another tool.
+//!
+//! Nothing is written until every doubt is settled: those about the file, and those that a dry run raises.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::path::PathBuf;
 
 use anyhow::{Context as _, bail};
-use clap::Args;
+use clap::{Args, ValueEnum};
 use serde::Serialize;
 use serde_json::{Value, json};
 
+use super::OutputOptions;
 use super::add::BATCH_USERS_MAX;
-use super::{OutputOptions, contents};
 use crate::cli::polling::with_retries;
 use crate::cli::progress::ProgressDisplay;
 use crate::cli::target::Permission;
-use crate::cli::user_list::{DateOptions, ListOptions};
-use crate::cli::{escape, output, value_parsers};
+use crate::cli::user_list::{self, ListFile, ListOptions};
+use crate::cli::{confirmation, escape, output, value_parsers};
+use crate::client::Api;
+use crate::lists::{Answers, DateOrder, Purpose, Rejection};
 use crate::util::clock;
 
 /// How many rejected rows are printed on stderr. `--json` has all of them.
 const SHOWN_REJECTIONS_MAX: usize = 50;
-/// The start of the node's warning about the backdated users of one batch.
-const BATCH_BACKDATED_WARNING: &str = "`at` ";
-const NO_KNOWN_USER: &str = "warning: this list has no known user, so the IDs may be the other tool's own, or the users have not \
-    connected yet; hint: if the IDs are wrong, run again with --undo, then pass --column with the IDs that your app sends";
 
 #[derive(Debug, Args)]
 pub(super) struct Finished {
@@ -38,13 +38,36 @@ pub(super) struct Finished {
     file: Option<PathBuf>,
     #[command(flatten)]
     list_options: ListOptions,
-    #[command(flatten)]
-    date_options: DateOptions,
+    /// Use only the rows with this value, as in status=completed; repeat it for more values, and write status=* for any
+    #[arg(long = "where", value_name = "COLUMN=VALUE", requires = "file")]
+    filters: Vec<String>,
+    /// Mark every row, even if a column seems to show who did not finish
+    #[arg(long, requires = "file", conflicts_with = "filters")]
+    all_rows: bool,
+    /// Column of the finish dates, as a header or a number from 1, or `none` [default: the only column of dates, if it
+    /// has a header such as `completed_at`]
+    #[arg(long, value_name = "NAME|NUMBER", requires = "file")]
+    date_column: Option<String>,
+    /// How to read a date like 03/12/2026 [default: the order that the other dates prove]
+    #[arg(long, value_enum, value_name = "ORDER", requires = "file")]
+    date_order: Option<DateOrder>,
+    /// How to treat a date that is earlier than the user's imported one [default: ask, or fail without a terminal]
+    #[arg(long, value_enum, value_name = "ACTION", requires = "file")]
+    earlier_dates: Option<EarlierDates>,
+    /// Mark the users even if follow-ups of the campaign may then select them
+    #[arg(long)]
+    allow_follow_ups: bool,
     /// Remove these users' marks, whatever their dates; real completions stay
     #[arg(long)]
     undo: bool,
     #[command(flatten)]
     options: OutputOptions,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum EarlierDates {
+    Skip,
+    Replace,
 }
 
 struct Entry {
@@ -58,52 +81,45 @@ impl Entry {
     }
 }
 
+/// The effects of an import that need a decision.
+#[derive(Default)]
+struct Effects {
+    /// How many users have a later imported date.
+    backdated: u64,
+    follow_ups: BTreeSet<String>,
+}
+
 #[derive(Default, Serialize)]
 struct Report {
     marked: u64,
     unchanged: u64,
     rejected: Vec<Rejection>,
     warnings: Vec<String>,
-    #[serde(skip)]
-    backdated: u64,
-    /// How many of the users the node knows, if it reports that.
-    #[serde(skip)]
-    known: Option<u64>,
-}
-
-#[derive(Serialize)]
-struct Rejection {
-    user: String,
-    detail: String,
 }
 
 impl Finished {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
+        let api = self.options.target.api(Permission::ManageCampaigns)?;
         let mut report = Report::default();
-        let entries = self.entries(&mut report.rejected)?;
+        let entries = self.entries(&api, &mut report.rejected).await?;
         if entries.is_empty() && report.rejected.is_empty() {
             bail!("the list contains no users");
         }
-        if !self.undo && !entries.is_empty() && entries.iter().all(|entry| entry.user.contains('@')) {
-            output::note(format_args!("these email addresses are taken as user IDs; hint: the console can look up users by email"));
+        let mut earlier_dates = EarlierDates::Skip;
+        if !self.undo && !entries.is_empty() {
+            user_list::report_known(&api, &entries.iter().map(|entry| entry.user.as_str()).collect::<Vec<_>>()).await?;
+            let effects = self.dry_run(&api, &entries).await?;
+            earlier_dates = self.decide_earlier_dates(effects.backdated)?;
+            self.confirm_follow_ups(&effects.follow_ups)?;
         }
-        let sent = self.send(&entries, &mut report).await;
+        let sent = self.send(&api, &entries, earlier_dates, &mut report).await;
         for Rejection { user, detail } in report.rejected.iter().take(SHOWN_REJECTIONS_MAX) {
             output::note(format_args!("rejected {user:?}: {}", escape::line(detail)));
         }
         if report.rejected.len() > SHOWN_REJECTIONS_MAX {
             output::note(format_args!("and {} more; --json lists all of them", report.rejected.len() - SHOWN_REJECTIONS_MAX));
         }
-        if report.backdated > 0 {
-            report.warnings.push(format!(
-                "the finish date of {} became earlier; hint: unless this is a correction, import the file with the later dates again",
-                output::count(report.backdated, "user")
-            ));
-        }
         output::warnings(&report.warnings);
-        if report.known == Some(0) && !self.undo {
-            output::note(format_args!("{NO_KNOWN_USER}"));
-        }
         match report.marked + report.unchanged {
             0 => sent?,
             done => sent.with_context(|| format!("{done} of {} users done so far; it is safe to run the command again", entries.len()))?,
@@ -112,7 +128,7 @@ impl Finished {
         let summary = format!("{} {verb} as finished in {}, {} unchanged", output::count(report.marked, "user"), self.id, report.unchanged);
         output::ignore_broken_pipe(if self.options.json { output::json(&report) } else { output::data(summary) })?;
         if report.unchanged > 0 && !self.undo {
-            output::note(format_args!("unchanged users were already marked, or have seen the campaign here"));
+            output::note(format_args!("unchanged users were already marked with the same or a later date, or have seen the campaign here"));
         }
         if !report.rejected.is_empty() {
             bail!(
@@ -124,21 +140,20 @@ impl Finished {
     }
 
     /// Returns the distinct users of the file and the arguments. Rows without a valid date go to `rejected`.
-    fn entries(&self, rejected: &mut Vec<Rejection>) -> anyhow::Result<Vec<Entry>> {
+    async fn entries(&self, api: &Api, rejected: &mut Vec<Rejection>) -> anyhow::Result<Vec<Entry>> {
         let mut entries: Vec<Entry> = Vec::new();
         if let Some(file) = &self.file {
-            let table = self.list_options.read(&contents(file)?)?;
-            let dates = if self.undo || table.rows.is_empty() { None } else { self.date_options.read(&table, clock::wall_ms())? };
-            if !self.undo {
-                table.report_other_columns(dates.as_ref().map(|dates| dates.column));
-            }
-            for user in table.ids() {
-                let at = dates.as_ref().and_then(|dates| dates.latest.get(&user).copied());
-                if at.is_some() || dates.is_none() {
-                    entries.push(Entry { user, at });
-                }
-            }
-            rejected.extend(dates.unwrap_or_default().rejected.into_iter().map(|(user, detail)| Rejection { user, detail }));
+            let purpose = if self.undo { Purpose::Ids } else { Purpose::Finished { now_ms: clock::wall_ms() } };
+            let answers = Answers {
+                filters: self.filters.clone(),
+                uses_all_rows: self.all_rows,
+                date_column: self.date_column.clone(),
+                date_order: self.date_order,
+                ..self.list_options.answers()
+            };
+            let list = ListFile::open(file, purpose, answers)?.read_and_check(api).await?;
+            entries.extend(list.users().map(|user| Entry { user: user.id.to_owned(), at: user.at }));
+            *rejected = list.rejected;
         }
         entries.extend(self.users.iter().map(|user| Entry { user: user.clone(), at: None }));
         let mut seen = HashSet::new();
@@ -146,15 +161,59 @@ impl Finished {
         Ok(entries)
     }
 
-    async fn send(&self, entries: &[Entry], report: &mut Report) -> anyhow::Result<()> {
-        let api = self.options.target.api(Permission::ManageCampaigns)?;
+    async fn dry_run(&self, api: &Api, entries: &[Entry]) -> anyhow::Result<Effects> {
+        let mut effects = Effects::default();
+        for batch in entries.chunks(BATCH_USERS_MAX) {
+            let users: Vec<Value> = batch.iter().map(Entry::to_json).collect();
+            let reply = with_retries(async || api.try_mark_finished(&self.id, &users).await).await?;
+            effects.backdated += reply.backdated;
+            effects.follow_ups.extend(reply.follow_ups);
+        }
+        Ok(effects)
+    }
+
+    fn decide_earlier_dates(&self, backdated: u64) -> anyhow::Result<EarlierDates> {
+        if backdated == 0 || self.earlier_dates.is_some() {
+            return Ok(self.earlier_dates.unwrap_or(EarlierDates::Skip));
+        }
+        let doubt = format!("an earlier import has a later date than this list for {}", output::count(backdated, "user"));
+        if !confirmation::is_interactive() {
+            bail!(
+                "{doubt}\nnothing was done; hint: pass --earlier-dates skip to keep the later dates, or --earlier-dates replace if this \
+                 list corrects them"
+            );
+        }
+        output::note(format_args!("{doubt}"));
+        let request = "Enter skip to keep the later dates, replace if this list corrects them";
+        user_list::prompt(request, |typed| EarlierDates::from_str(typed, true))
+    }
+
+    fn confirm_follow_ups(&self, follow_ups: &BTreeSet<String>) -> anyhow::Result<()> {
+        if follow_ups.is_empty() || self.allow_follow_ups {
+            return Ok(());
+        }
+        let names: Vec<String> = follow_ups.iter().map(|id| format!("{id:?}")).collect();
+        let doubt = format!(
+            "these follow-ups may select the imported users, however long ago they finished: {}\n\
+             to leave them out, let each audience also test an answer, or a completion time after the imported ones",
+            names.join(", ")
+        );
+        if !confirmation::is_interactive() {
+            bail!("{doubt}\nnothing was done; hint: edit the follow-ups, or pass --allow-follow-ups");
+        }
+        output::note(format_args!("{doubt}"));
+        confirmation::ask()
+    }
+
+    async fn send(&self, api: &Api, entries: &[Entry], earlier_dates: EarlierDates, report: &mut Report) -> anyhow::Result<()> {
+        let keeps_later = earlier_dates == EarlierDates::Skip;
         let mut progress = ProgressDisplay::new();
         for (index, batch) in entries.chunks(BATCH_USERS_MAX).enumerate() {
             if entries.len() > BATCH_USERS_MAX {
                 progress.count((index * BATCH_USERS_MAX) as u64, entries.len() as u64, "users");
             }
             let users: Vec<Value> = batch.iter().map(Entry::to_json).collect();
-            let reply = with_retries(async || api.mark_finished(&self.id, &users, self.undo).await).await?;
+            let reply = with_retries(async || api.mark_finished(&self.id, &users, self.undo, keeps_later).await).await?;
             for (entry, item) in batch.iter().zip(reply.results) {
                 match item.status.as_str() {
                     "marked" => report.marked += 1,
@@ -162,12 +221,8 @@ impl Finished {
                     _ => report.rejected.push(Rejection { user: entry.user.clone(), detail: item.detail.unwrap_or_default() }),
                 }
             }
-            report.backdated += reply.backdated;
-            if let Some(known) = reply.known {
-                *report.known.get_or_insert(0) += known;
-            }
             for warning in reply.warnings {
-                if !warning.starts_with(BATCH_BACKDATED_WARNING) && !report.warnings.contains(&warning) {
+                if !report.warnings.contains(&warning) {
                     report.warnings.push(warning);
                 }
             }

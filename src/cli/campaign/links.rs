@@ -9,12 +9,13 @@ use bytes::Bytes;
 use clap::Args;
 
 use super::add::BATCH_USERS_MAX;
-use super::{CampaignArgs, contents, merge_file};
+use super::{CampaignArgs, merge_file};
 use crate::cli::target::Permission;
-use crate::cli::user_list::{ListOptions, Table};
+use crate::cli::user_list::{self, ListFile, ListOptions};
 use crate::cli::{input, output, value_parsers};
 use crate::client::{Credential, Link};
 use crate::config::Span;
+use crate::lists::{List, Purpose};
 use crate::util::export::table::{self, Cell};
 
 #[derive(Debug, Args)]
@@ -39,15 +40,15 @@ pub(super) struct Links {
 
 impl Links {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
+        let api = self.campaign.options.target.api(Permission::Publish)?;
+        let purpose = if self.merge { Purpose::Merge } else { Purpose::Ids };
         let list = match &self.file {
-            Some(file) => self.list_options.read(&contents(file)?)?,
-            None => Table::empty(),
+            Some(file) => Some(ListFile::open(file, purpose, self.list_options.answers())?.read_and_check(&api).await?),
+            None => None,
         };
-        let mut users = [self.users.clone(), list.ids()].concat();
+        let mut users = self.users.clone();
+        users.extend(list.iter().flat_map(List::ids));
         if self.merge {
-            if list.rows.iter().flatten().chain(&list.names).any(|cell| cell.contains(char::REPLACEMENT_CHARACTER)) {
-                bail!("the file is not UTF-8, so its letters would be damaged; hint: save it as UTF-8, which Excel calls CSV UTF-8");
-            }
             // A second row would send the user a second email.
             let mut seen = HashSet::new();
             users.retain(|user| seen.insert(user.clone()));
@@ -55,7 +56,8 @@ impl Links {
         if users.is_empty() {
             bail!("the list contains no users");
         }
-        let (api, expires) = (self.campaign.options.target.api(Permission::Publish)?, self.expires.map(|span| span.to_string()));
+        user_list::report_known(&api, &users.iter().map(String::as_str).collect::<Vec<_>>()).await?;
+        let expires = self.expires.map(|span| span.to_string());
         // Nothing is printed before the last response, so that a failure cannot leave a partial mailing list.
         let (mut links, mut warnings) = (Vec::new(), Vec::new());
         for part in users.chunks(BATCH_USERS_MAX) {
@@ -69,16 +71,12 @@ impl Links {
         if links.iter().any(|link| link.url.is_none()) {
             warnings.push("the links have no URL; hint: set http.public_url on the nodes".to_owned());
         }
-        if users.iter().all(|user| user.contains('@')) {
-            warnings
-                .push("the addresses are used as user IDs; hint: if your users have other IDs, the console can look them up".to_owned());
-        }
         output::warnings(&warnings);
         if self.campaign.options.json {
             return output::json(&links);
         }
         let mut out = std::io::stdout().lock();
-        out.write_all(&if self.merge { merge_file::encode(&list, &links) } else { encode(&links) })?;
+        out.write_all(&if self.merge { merge_file::encode(list.as_ref(), &links) } else { encode(&links) })?;
         Ok(out.flush()?)
     }
 }

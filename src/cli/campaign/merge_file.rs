@@ -5,29 +5,31 @@ use std::collections::HashMap;
 
 use bytes::Bytes;
 
-use crate::cli::user_list::Table;
 use crate::client::{Credential, Link};
+use crate::lists::{List, Table};
 use crate::util::export::table::{self, Cell};
 
 const LINK_COLUMNS: [&str; 2] = ["survey_link", "survey_token"];
 
 /// Returns one row per link. A user who is not in the list has only the ID.
-pub(super) fn encode(list: &Table, links: &[Link]) -> Bytes {
+pub(super) fn encode(list: Option<&List>, links: &[Link]) -> Bytes {
+    let empty = Table::empty();
+    let Table { names, id_column, delimiter, .. } = list.map_or(&empty, |list| &list.table);
     // The list may be the file of an earlier mailing.
-    let columns: Vec<usize> = (0..list.names.len()).filter(|column| !LINK_COLUMNS.contains(&list.names[*column].as_str())).collect();
-    let rows: HashMap<&str, &Vec<String>> = list.rows.iter().map(|row| (row[list.id_column].as_str(), row)).collect();
-    let header = columns.iter().map(|column| list.names[*column].as_str()).chain(LINK_COLUMNS).collect();
+    let columns: Vec<usize> = (0..names.len()).filter(|column| !LINK_COLUMNS.contains(&names[*column].as_str())).collect();
+    let rows: HashMap<&str, Vec<&str>> = list.into_iter().flat_map(List::users).map(|user| (user.id, user.cells().collect())).collect();
+    let header = columns.iter().map(|column| names[*column].as_str()).chain(LINK_COLUMNS).collect();
     let body = links.iter().map(|link| {
         let row = rows.get(link.user.as_str());
         let cell = |column: &usize| match row {
-            _ if *column == list.id_column => link.user.as_str(),
-            Some(row) => row.get(*column).map_or("", String::as_str),
+            _ if column == id_column => link.user.as_str(),
+            Some(row) => row.get(*column).copied().unwrap_or_default(),
             None => "",
         };
         columns.iter().map(cell).chain([link.url.as_ref().map_or("", Credential::expose), link.token.expose()]).collect()
     });
     // A list with semicolons comes from a spreadsheet that also expects them.
-    let delimiter = if list.delimiter == ';' { ';' } else { ',' };
+    let delimiter = if *delimiter == ';' { ';' } else { ',' };
     let rows = std::iter::once(header).chain(body).map(|row: Vec<&str>| protect(&row, delimiter));
     // The byte order mark makes Excel read the file as UTF-8.
     ["\u{feff}".as_bytes(), &table::encode_with(delimiter, rows)].concat().into()

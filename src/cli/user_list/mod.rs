@@ -1,116 +1,115 @@
-//! Reads user IDs from a plain list or a table, and asks about what is unclear.
+//! Reads a file of users for a command, and checks it against the users that the cluster knows.
 
-mod headings;
-mod cells;
-mod rows;
-mod layout;
-mod classify;
-mod list;
-mod columns;
-mod date_column;
-mod dates;
-#[cfg(test)]
-mod tests;
+mod dialogue;
 
-use std::io::{BufRead, IsTerminal as _};
+use std::collections::{BTreeSet, HashSet};
+use std::path::Path;
 
 use anyhow::bail;
-use clap::{Args, ValueEnum};
+use clap::Args;
+use encoding_rs::Encoding;
 
-pub(super) use self::dates::DateOptions;
-pub(super) use self::list::Table;
-use self::list::UserList;
-use super::{encoding, output};
+use super::campaign::contents;
+use super::output;
+use super::polling::with_retries;
+use crate::client::{Api, ApiError};
+use crate::lists::{self, Answers, List, ListError, Purpose, SizeLimits, UnclearRows, known};
 
-/// How many invalid answers end the dialogue.
-const ATTEMPTS_MAX: usize = 5;
-
-#[derive(Debug, thiserror::Error)]
-enum ListError {
-    /// Several columns could hold the IDs. Contains one line per column.
-    #[error("cannot tell which column holds the user IDs:\n{0}")]
-    Column(String),
-    /// Some rows may or may not be users. Contains one line per row.
-    #[error("cannot tell whether these rows are users:\n{0}")]
-    Rows(String),
-    #[error("{0}")]
-    Invalid(String),
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum UnclearRows {
-    Skip,
-    Keep,
-}
+pub(super) use self::dialogue::prompt;
 
 #[derive(Clone, Debug, Default, Args)]
 pub(super) struct ListOptions {
-    /// Column of the user IDs, as a header or a number from 1 [default: the column with a header such as `user_id`]
+    /// Column of the user IDs, as a header or a number from 1, or `all` [default: the column with a header such as
+    /// `user_id`]
     #[arg(long, value_name = "NAME|NUMBER", requires = "file")]
     column: Option<String>,
-    /// How to treat rows that may be titles, unknown headers, totals or notes [default: ask, or fail without a terminal]
+    /// How to treat rows that may be titles, totals, notes or damaged IDs [default: ask, or fail without a terminal]
     #[arg(long, value_enum, value_name = "ACTION", requires = "file")]
     unclear_rows: Option<UnclearRows>,
+    /// Encoding of a file without a byte order mark, such as windows-1252 [default: UTF-8]
+    #[arg(long, value_name = "NAME", requires = "file", value_parser = Answers::parse_encoding)]
+    encoding: Option<&'static Encoding>,
 }
 
 impl ListOptions {
-    /// Returns the distinct users in a file, and reports what was read on stderr.
-    pub(super) fn read(&self, bytes: &[u8]) -> anyhow::Result<Table> {
-        let text = encoding::decode_table(bytes)?;
-        let list = if is_interactive() { self.clone().ask(&text, &mut std::io::stdin().lock())? } else { self.read_unattended(&text)? };
-        for line in &list.report {
-            output::note(format_args!("{line}"));
-        }
-        Ok(list.table)
+    pub(super) fn answers(&self) -> Answers {
+        Answers { encoding: self.encoding, column: self.column.clone(), unclear_rows: self.unclear_rows, ..Answers::default() }
+    }
+}
+
+/// A file of users, with the answers so far.
+pub(super) struct ListFile {
+    bytes: Vec<u8>,
+    purpose: Purpose,
+    answers: Answers,
+}
+
+impl ListFile {
+    pub(super) fn open(path: &Path, purpose: Purpose, answers: Answers) -> anyhow::Result<ListFile> {
+        Ok(ListFile { bytes: contents(path)?, purpose, answers })
     }
 
-    fn read_unattended(&self, text: &str) -> anyhow::Result<UserList> {
-        match list::read(text, self.column.as_deref(), self.unclear_rows) {
-            Err(error @ ListError::Column(_)) => bail!("{error}\nnothing was done; hint: pass --column with a header or a number"),
-            Err(error @ ListError::Rows(_)) => bail!("{error}\nnothing was done; hint: pass --unclear-rows skip or --unclear-rows keep"),
-            list => Ok(list?),
-        }
+    /// Reads the list, and reports on stderr what was read.
+    pub(super) fn read(mut self) -> anyhow::Result<List> {
+        self.read_and_ask().inspect(report)
     }
 
-    /// Reads the list, and takes the answer to each open question from `answers`.
-    fn ask(mut self, text: &str, answers: &mut impl BufRead) -> anyhow::Result<UserList> {
+    /// Like [`ListFile::read`], but also asks if the cluster knows the IDs of another column.
+    pub(super) async fn read_and_check(mut self, api: &Api) -> anyhow::Result<List> {
+        let mut list = self.read_and_ask()?;
+        if self.answers.column.is_none()
+            && let Some(question) = if_supported(known::doubt_column(&list, &|ids| look_up(api, ids)).await)?.flatten()
+        {
+            self.answers = dialogue::ask(&question, &self)?;
+            list = self.read_and_ask()?;
+        }
+        report(&list);
+        Ok(list)
+    }
+
+    fn read_and_ask(&mut self) -> anyhow::Result<List> {
         loop {
-            match list::read(text, self.column.as_deref(), self.unclear_rows) {
-                Err(error @ ListError::Column(_)) => {
-                    output::note(format_args!("{error}"));
-                    let validate = |answer: &str| match list::read(text, Some(answer), Some(UnclearRows::Keep)) {
-                        Ok(_) => Ok(answer.to_owned()),
-                        Err(error) => Err(error.to_string()),
-                    };
-                    self.column = Some(prompt("Enter the column's header or number, or nothing to cancel:", answers, validate)?);
-                }
-                Err(error @ ListError::Rows(_)) => {
-                    output::note(format_args!("{error}"));
-                    let validate = |answer: &str| UnclearRows::from_str(answer, true);
-                    self.unclear_rows = Some(prompt("Enter skip or keep, or nothing to cancel:", answers, validate)?);
-                }
-                list => return Ok(list?),
+            match self.read_with(&self.answers) {
+                Ok(list) => return Ok(list),
+                Err(ListError::Invalid(cause)) => bail!(cause),
+                Err(ListError::Unclear(question)) => self.answers = dialogue::ask(&question, self)?,
             }
         }
     }
-}
 
-fn is_interactive() -> bool {
-    std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
-}
-
-fn prompt<T>(question: &str, answers: &mut impl BufRead, validate: impl Fn(&str) -> Result<T, String>) -> anyhow::Result<T> {
-    for _ in 0..ATTEMPTS_MAX {
-        output::note(format_args!("{question}"));
-        let mut answer = String::new();
-        answers.read_line(&mut answer)?;
-        if answer.trim().is_empty() {
-            break;
-        }
-        match validate(answer.trim()) {
-            Ok(value) => return Ok(value),
-            Err(cause) => output::note(format_args!("{cause}")),
-        }
+    fn read_with(&self, answers: &Answers) -> Result<List, ListError> {
+        lists::read(&self.bytes, self.purpose, answers, SizeLimits::NONE)
     }
-    bail!("cancelled; nothing was done")
+}
+
+fn report(list: &List) {
+    for note in &list.report.notes {
+        output::note(format_args!("{note}"));
+    }
+}
+
+/// Reports on stderr how many of the users the cluster knows.
+pub(super) async fn report_known(api: &Api, ids: &[&str]) -> anyhow::Result<()> {
+    let Some(users) = if_supported(known::count(ids, &|ids| look_up(api, ids)).await)? else {
+        output::note(format_args!("warning: this node cannot check which users are known; hint: upgrade it"));
+        return Ok(());
+    };
+    let prefix = if users.known == 0 { "warning: " } else { "" };
+    output::note(format_args!("{prefix}{users}"));
+    if users.known < users.total && ids.iter().all(|id| id.contains('@')) {
+        output::note(format_args!("the email addresses are used as user IDs; hint: the console can look up users by email"));
+    }
+    Ok(())
+}
+
+async fn look_up(api: &Api, ids: BTreeSet<String>) -> Result<HashSet<String>, ApiError> {
+    with_retries(async || api.known_users(&ids).await).await
+}
+
+/// Returns `None` for a node of 0.8.0, which lacks the route. A cluster has such nodes while it is upgraded.
+fn if_supported<T>(result: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
+    match result {
+        Err(error) if error.status() == Some(404) => Ok(None),
+        result => result.map(Some),
+    }
 }

@@ -18,6 +18,7 @@ pub(super) mod campaigns;
 pub(super) mod targeting;
 pub(super) mod picker;
 pub(super) mod audiences;
+pub(super) mod lists;
 pub(crate) mod outcomes;
 pub(super) mod outcome_streams;
 pub(super) mod readers;

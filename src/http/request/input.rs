@@ -146,7 +146,7 @@ impl Run {
         let query = Query::read_some(request, &[])?;
         let Some((name, _)) = query.pairs.iter().find(|(name, value)| means_dry_run(name) && value != "false") else { return Ok(()) };
         let detail = format!(
-            "this route does not support the parameter `{name}`, so nothing was done; hint: only publishes, campaign PUTs, drains and node removals support dry runs"
+            "this route does not support the parameter `{name}`, so nothing was done; hint: only publishes, campaign PUTs, imports, drains and node removals support dry runs"
         );
         Err(Problem::new(Code::UnknownField, detail).field(name))
     }

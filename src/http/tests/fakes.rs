@@ -292,6 +292,7 @@ pub(crate) fn node_with(bounds: Bounds) -> FakeNode {
         read: Arc::clone(&read) as Arc<dyn Read>,
         owners: members.clone(),
         keys: ApiKeys::new(keys.map(|(name, role, secret)| ApiKey { name: name.to_owned(), key: Secret::new(secret), role }).to_vec()),
+        background: crate::runtime::Runtime::current().background,
         bounds,
         request_timeout: Duration::from_millis(100),
         window_length: Millis(3_600_000),

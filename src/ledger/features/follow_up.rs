@@ -256,9 +256,10 @@ pub(super) fn lacks_tested_answer(user: &User, condition: &Condition, subject: &
     followed.any(|campaign| lacks_answers(campaign) && tests_answers(condition, campaign.id()))
 }
 
-/// Returns whether an audience may select users because they have an imported completion of the campaign.
-pub(crate) fn may_select_imported(condition: &Condition, id: &EngagementId, now: LedgerTime) -> bool {
-    let fields = [("state", json!(State::Completed)), ("at", json!(timestamp(now)))];
+/// Returns whether an audience may select users because they have an imported completion of the campaign, at
+/// `latest` or earlier.
+pub(crate) fn may_select_imported(condition: &Condition, id: &EngagementId, latest: LedgerTime, now: LedgerTime) -> bool {
+    let fields = [("state", json!(State::Completed)), ("at", json!(timestamp(latest)))];
     let history = Inputs::of_values(fields.iter().filter_map(|(name, json)| Some((*name, Value::from_json(json)?))), now);
     !tests_answers(condition, id) && condition.may_select_imported(id, &history)
 }

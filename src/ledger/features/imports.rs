@@ -48,6 +48,12 @@ pub(crate) fn is_in_force(user: &User, campaigns: &Campaigns, id: &EngagementId,
     !user.participations.is_empty() && campaigns.get(id).is_some_and(|campaign| until(campaign).is_some())
 }
 
+/// Returns the time of the user's import into the campaign's current round, unless a new one would leave it as it is.
+pub(crate) fn replaceable_time(user: &User, campaign: &Campaign) -> Option<LedgerTime> {
+    let import = user.participations.get(campaign.number).import?;
+    (import.round >= campaign.round && !has_seen(user, campaign)).then_some(import.at)
+}
+
 /// Stores or removes the user's import.
 pub(crate) fn change(user: &mut User, context: &mut Context<'_>, id: &EngagementId, change: ImportChange, room: BulkRoom) -> ImportReply {
     let Some(campaign) = context.campaigns.get(id).cloned() else { return ImportReply::Unknown };

@@ -150,7 +150,7 @@ pub enum ImportChange {
     /// Without a time, that of an earlier import applies, or else that of the command.
     Mark(Option<LedgerTime>),
     Undo,
-    /// A `Mark` that has followed a merge. As in the merge, the later time counts.
+    /// A `Mark` that keeps a later time. A `Mark` that follows a merge becomes one, because a merge does the same.
     MarkUnlessLater(LedgerTime),
 }
 

@@ -108,6 +108,11 @@ impl Version {
         self >= Version::FOURTEENTH
     }
 
+    /// A shard reports its imported finish times.
+    pub(crate) fn reports_import_times(self) -> bool {
+        self >= Version::FOURTEENTH
+    }
+
     /// Messages and events from before a user's erasure are skipped.
     pub(crate) fn skips_erased_messages(self) -> bool {
         self >= Version::FOURTEENTH

@@ -21,6 +21,7 @@ use crate::ledger::campaign::registry::CatalogScope;
 use crate::ledger::campaign::revisions::{HistoryQuery, HistoryReply};
 use crate::ledger::campaign::team::TeamSettings;
 use crate::ledger::capacity::Capacity;
+use crate::ledger::features::imports;
 use crate::ledger::features::picker::{self, PickerView};
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::{EngagementId, LedgerTime, Retired, UserId, Version};
@@ -94,6 +95,11 @@ pub enum TargetingQuery {
     },
     /// When each of these users was erased, if that was within the last 90 days. From rule version 14.
     ErasedAt(Vec<UserId>),
+    /// For each of these users, the imported finish time that another import would replace. From rule version 14.
+    ImportedAt {
+        campaign: EngagementId,
+        users: Vec<UserId>,
+    },
 }
 
 /// The result of a [`TargetingQuery`].
@@ -150,6 +156,7 @@ pub enum TargetingReply {
     /// `None` if there is no record, or if a delivery with revisions settled before rule version 13.
     HasSettledContent(Option<bool>),
     ErasedAt(Vec<Option<LedgerTime>>),
+    ImportedAt(Vec<Option<LedgerTime>>),
 }
 
 impl TargetingQuery {
@@ -184,6 +191,7 @@ impl TargetingQuery {
             | TargetingQuery::Contacts(_)
             | TargetingQuery::HasSettledContent { .. }
             | TargetingQuery::ErasedAt(_)
+            | TargetingQuery::ImportedAt { .. }
             | TargetingQuery::Sample(_) => None,
         }
     }
@@ -208,6 +216,10 @@ impl Ledger {
                 TargetingReply::Extras(self.known(user).map(|user| UserExtras::of(&user, &self.campaigns)).unwrap_or_default())
             }
             TargetingQuery::ErasedAt(ids) => TargetingReply::ErasedAt(ids.iter().map(|id| self.erased_at(id, at)).collect()),
+            TargetingQuery::ImportedAt { campaign, users } => {
+                let imported_at = |id| imports::replaceable_time(&*self.known(id)?, self.campaigns.get(campaign)?);
+                TargetingReply::ImportedAt(users.iter().map(imported_at).collect())
+            }
             TargetingQuery::Contacts(ids) => TargetingReply::Contacts(self.population(at).contacts(ids)),
             TargetingQuery::HasSettledContent { user, id, fingerprint } => {
                 TargetingReply::HasSettledContent(self.known(user).and_then(|user| user.has_settled_content(id, *fingerprint)))

@@ -47,6 +47,7 @@ const LABELED_COUNTERS: [(&str, &str, &[&str]); 8] = [
             "visitors_ledger",
             "feeds",
             "lookups",
+            "lists",
             "previews",
             "publishes",
             "connects_per_second",

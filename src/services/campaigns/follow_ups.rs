@@ -11,6 +11,7 @@ use crate::ledger::campaign::registry::{CampaignFilter, CampaignView, CatalogSco
 use crate::ledger::campaign::{Audience, Campaign};
 use crate::ledger::features::follow_up::may_select_imported;
 use crate::ledger::model::ids::EngagementId;
+use crate::ledger::model::time::LedgerTime;
 use crate::ledger::responses::filter::ANSWER_PREFIX;
 use crate::ledger::responses::question_map::QuestionMap;
 use crate::ledger::targeting::attributes::Value;
@@ -32,20 +33,23 @@ impl Campaigns {
         Ok(views.into_iter().map(|view| view.campaign).filter(|campaign| campaign.depends_on(id, now())).collect())
     }
 
-    /// Returns a warning for each follow-up that may select the users with an imported completion of the campaign.
-    pub(crate) async fn import_warnings(&self, id: &EngagementId) -> Result<Vec<String>, ReadError> {
+    /// Returns the follow-ups that may select users who are imported as having finished at `latest` or earlier.
+    pub(crate) async fn follow_ups_of_import(&self, id: &EngagementId, latest: LedgerTime) -> Result<Vec<EngagementId>, ReadError> {
         let follow_ups = self.follow_ups(id).await?;
-        let may_select = |audience: &Audience| matches!(audience, Audience::Match(condition) if may_select_imported(condition, id, now()));
-        let warning = |follow_up: &EngagementId| {
-            format!("the follow-up `{follow_up}` treats these users as having completed `{id}`, so it may select them; {IMPORT_HINT}")
-        };
-        Ok(follow_ups.iter().filter(|own| may_select(&own.spec().audience)).map(|own| warning(own.id())).collect())
+        let may_select =
+            |audience: &Audience| matches!(audience, Audience::Match(condition) if may_select_imported(condition, id, latest, now()));
+        Ok(follow_ups.iter().filter(|own| may_select(&own.spec().audience)).map(|own| own.id().clone()).collect())
+    }
+
+    /// Returns the warning about one of [`Campaigns::follow_ups_of_import`].
+    pub(crate) fn import_warning(id: &EngagementId, follow_up: &EngagementId) -> String {
+        format!("the follow-up `{follow_up}` treats these users as having completed `{id}`, so it may select them; {IMPORT_HINT}")
     }
 
     /// Returns the warning about a follow-up that may select users who were already imported into `source`.
     async fn imported_users_warning(&self, source: &Campaign, condition: &Condition) -> Result<Option<String>, ReadError> {
         let id = source.id();
-        if !may_select_imported(condition, id, now()) {
+        if !may_select_imported(condition, id, now(), now()) {
             return Ok(None);
         }
         let users = match self.storage_for(CatalogScope::Unarchived).await?.imports_of(source) {

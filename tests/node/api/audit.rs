@@ -93,8 +93,9 @@ async fn failures_dry_runs_and_routine_requests_are_not_recorded() {
     send(&admin, Method::PUT, "/v1/campaigns/nps", &json!({"engagement": {"payload": 1}, "audience": "listed"})).await;
     Api::reader(&node).delete("/v1/campaigns/nps").await.problem(403, "forbidden");
     admin.delete("/v1/campaigns/unknown").await.problem(404, "not_found");
-    let cluster = admin.get("/v1/cluster").await.ok(200);
-    admin.delete(&format!("/v1/cluster/nodes/{}?dry_run=true", cluster["nodes"][0]["name"].as_str().expect("a name"))).await.ok(200);
+    admin.post("/v1/campaigns/nps/finished?dry_run=true", &json!({"users": ["ann"]})).await.ok(200);
+    let edit = json!({"name": "NPS", "engagement": {"payload": 1}, "audience": "listed"});
+    send(&admin, Method::PUT, "/v1/campaigns/nps?dry_run=true", &edit).await;
     admin.get("/v1/campaigns/nps/responses?limit=5").await.lines();
     admin.queue_plain("ann", "welcome").await;
     let outcome = wait::until("an outcome exists", || async { admin.get("/v1/outcomes?limit=1").await.lines().pop() }).await;

@@ -55,6 +55,22 @@ async fn response_counts_known_and_backdated_users() {
 }
 
 #[tokio::test]
+async fn dry_run_counts_later_times_and_writes_nothing() {
+    let node = dedicated(&[]);
+    let api = Api::admin(&node);
+    let survey = Survey::start(node.address_of(), "nps").await;
+    api.post(PATH, &json!({"users": [{"user": "ann", "at": AT}, {"user": "bob", "at": AT}]})).await.ok(200);
+    let users = json!([{"user": "ann", "at": AT - 1}, {"user": "bob", "at": AT}, "eve"]);
+    let dry = api.post(&format!("{PATH}?dry_run=true"), &json!({"users": users})).await.ok(200);
+    assert_eq!(columns(&[dry], &["backdated", "marked"]), json!([[1, 0]]));
+    assert_eq!(survey.get("").await.ok(200)["totals"]["imported"], 2);
+
+    let kept = api.post(PATH, &json!({"users": users, "keep_later": true})).await.ok(200);
+    assert_eq!(columns(&[kept], &["backdated", "marked"]), json!([[0, 1]]));
+    assert_eq!(api.get("/v1/users/ann/export").await.ok(200)["imported"][0]["at"], AT);
+}
+
+#[tokio::test]
 async fn follow_up_that_may_select_imported_users_gets_a_warning_in_either_order() {
     let node = dedicated(&[]);
     let api = Api::admin(&node);

@@ -3,9 +3,15 @@
 use serde_json::{Value, json};
 
 use super::commands::against_common;
+use crate::nodes::common;
+use crate::support::api::Api;
 use crate::support::fresh;
 use crate::support::node::{PUBLISH_KEY, READ_KEY};
+use crate::support::requests::put_campaign;
 use crate::support::runner::CommandOutput;
+
+const JUNE_2024: u64 = 1_717_200_000_000;
+const DECEMBER_2024: u64 = 1_733_011_200_000;
 
 fn campaign(arguments: &[&str]) -> CommandOutput {
     against_common(&[&["campaign"], arguments].concat(), PUBLISH_KEY)
@@ -56,21 +62,81 @@ fn ambiguous_dates_mark_no_users() {
     assert!(output.stdout.starts_with("1 user marked") && output.stderr.contains("2024-03-12"), "{}{}", output.stdout, output.stderr);
 }
 
-#[test]
-fn doubts_are_reported_without_changing_the_exit_status() {
+/// Returns the time of the user's only import.
+async fn imported_at(user: &str) -> Option<u64> {
+    let export = Api::admin(common()).get(&format!("/v1/users/{user}/export")).await;
+    (export.status == 200).then(|| export.ok(200)["imported"][0]["at"].as_u64()).flatten()
+}
+
+#[track_caller]
+fn assert_stops(output: &CommandOutput, hint: &str) {
+    assert!(output.code == 1 && output.stderr.contains("nothing was done") && output.stderr.contains(hint), "{}", output.stderr);
+}
+
+#[tokio::test]
+async fn rows_of_unfinished_users_stop_the_import() {
     let id = survey();
     let [ann, bob] = ["ann", "bob"].map(fresh);
-    let events = |date: &str| format!("user_id,date,event\n{ann},{date},flow_completed\n{bob},2024-12-01,flow_started\n");
-    let output = mark(&id, &events("2024-12-01"), &[]);
-    assert_eq!(output.code, 0, "{}", output.stderr);
-    for note in ["every row counts", r#"column 3 ("event"): "flow_completed" (1), "flow_started" (1)"#, "no known user"] {
-        assert!(output.stderr.contains(note), "{note}: {}", output.stderr);
-    }
+    let events = format!("user_id,date,event\n{ann},2024-12-01,flow_completed\n{bob},2024-12-01,flow_started\n");
+    assert_stops(&mark(&id, &events, &[]), "event=flow_completed");
+    assert_eq!(imported_at(&ann).await, None);
 
-    let output = mark(&id, &events("2024-06-01"), &["--json"]);
-    let report: Value = serde_json::from_str(&output.stdout).unwrap();
-    assert_eq!((output.code, report["warnings"].as_array().unwrap().len()), (0, 1), "{report}");
-    assert!(output.stderr.contains("warning: the finish date of 1 user became earlier"), "{}", output.stderr);
+    let output = mark(&id, &events, &["--where", "event=flow_completed"]);
+    assert!(output.code == 0 && output.stderr.contains("0 of 1 users are known"), "{}", output.stderr);
+    assert_eq!([imported_at(&ann).await, imported_at(&bob).await], [Some(DECEMBER_2024), None]);
+    mark(&id, &events, &["--all-rows"]).succeeds();
+    assert_eq!(imported_at(&bob).await, Some(DECEMBER_2024));
+}
+
+#[tokio::test]
+async fn earlier_date_needs_a_decision() {
+    let id = survey();
+    let [ann, bob] = ["ann", "bob"].map(fresh);
+    mark(&id, &format!("user_id,date\n{ann},2024-12-01\n"), &[]).succeeds();
+    let older = format!("user_id,date\n{ann},2024-06-01\n{bob},2024-06-01\n");
+    assert_stops(&mark(&id, &older, &[]), "--earlier-dates");
+    assert_eq!(imported_at(&bob).await, None);
+
+    mark(&id, &older, &["--earlier-dates", "skip"]).succeeds();
+    assert_eq!([imported_at(&ann).await, imported_at(&bob).await], [Some(DECEMBER_2024), Some(JUNE_2024)]);
+    mark(&id, &older, &["--earlier-dates", "replace"]).succeeds();
+    assert_eq!(imported_at(&ann).await, Some(JUNE_2024));
+}
+
+#[tokio::test]
+async fn column_with_known_users_stops_the_import_of_another() {
+    let id = survey();
+    let [ann, bob, other] = ["ann", "bob", "other"].map(fresh);
+    Api::admin(common()).queue_plain(&ann, "welcome").await;
+    let table = format!("user_id,login\n{other}-1,{ann}\n{other}-2,{bob}\n");
+    assert_stops(&mark(&id, &table, &[]), "--column");
+    let output = mark(&id, &table, &["--column", "login"]);
+    assert!(
+        output.code == 0 && output.stderr.contains(&format!("1 of 2 users are known; the others, such as \"{bob}\"")),
+        "{}",
+        output.stderr
+    );
+}
+
+#[tokio::test]
+async fn follow_up_stops_the_import_if_it_may_select_the_users() {
+    let with_follow_up = async |test: Value| {
+        let (id, follow_up) = (survey(), fresh("thanks"));
+        let audience = json!({"match": {"$campaign": {"id": id, "match": test}}});
+        put_campaign(&Api::admin(common()), &follow_up, &json!({"engagement": {"payload": 1}, "audience": audience})).await;
+        (id, follow_up)
+    };
+    let ann = fresh("ann");
+    let table = format!("user_id,date\n{ann},2024-12-01\n");
+    let (id, follow_up) = with_follow_up(json!({"state": "completed"})).await;
+    assert_stops(&mark(&id, &table, &[]), &follow_up);
+    assert_eq!(imported_at(&ann).await, None);
+    mark(&id, &table, &["--allow-follow-ups"]).succeeds();
+
+    for recent in [json!({"$gt": "2025-01-01"}), json!({"$newerThan": "7d"})] {
+        let (id, _) = with_follow_up(json!({"state": "completed", "at": recent})).await;
+        mark(&id, &table, &[]).succeeds();
+    }
 }
 
 #[test]

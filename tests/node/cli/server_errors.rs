@@ -34,10 +34,22 @@ fn problem(status: u16, code: &str) -> String {
     format!(r#"{{"status":{status},"code":"{code}","detail":"…"}}"#)
 }
 
+fn none_known() -> (&'static str, String) {
+    ("200 OK", r#"{"known":[]}"#.to_owned())
+}
+
+#[test]
+fn campaign_add_works_on_a_node_that_cannot_check_the_users() {
+    let listed = r#"{"results":[{"user":"ann","status":"listed"}]}"#.to_owned();
+    let output =
+        run_against_mock(vec![("404 Not Found", problem(404, "not_found")), ("200 OK", listed)], &["campaign", "add", "nps", "ann"]);
+    assert!(output.code == 0 && output.stderr.contains("cannot check which users are known"), "{}", output.stderr);
+}
+
 #[test]
 fn campaign_add_retries_while_the_node_is_unavailable() {
     let listed = r#"{"results":[{"user":"ann","status":"listed"}]}"#.to_owned();
-    let responses = vec![("503 Service Unavailable", problem(503, "unavailable")), ("200 OK", listed)];
+    let responses = vec![("503 Service Unavailable", problem(503, "unavailable")), none_known(), ("200 OK", listed)];
     let output = run_against_mock(responses, &["campaign", "add", "nps", "ann"]);
     assert!(output.code == 0 && output.stdout.starts_with("1 user added"), "{}{}", output.stdout, output.stderr);
     assert!(output.stderr.contains("retrying for up to"), "{}", output.stderr);
@@ -50,7 +62,12 @@ fn interrupted_campaign_add_reports_its_progress() {
     let users: Vec<String> = (0..10_001).map(|number| format!("person-{number}")).collect();
     std::fs::write(&file, users.join("\n")).expect("the file can be written");
     let listed = vec![r#"{"user":"ann","status":"listed"}"#; 10_000].join(",");
-    let responses = vec![("200 OK", format!(r#"{{"results":[{listed}]}}"#)), ("409 Conflict", problem(409, "campaign_ended"))];
+    let responses = vec![
+        none_known(),
+        none_known(),
+        ("200 OK", format!(r#"{{"results":[{listed}]}}"#)),
+        ("409 Conflict", problem(409, "campaign_ended")),
+    ];
     let output = run_against_mock(responses, &["campaign", "add", "nps", "--file", file.to_str().expect("a UTF-8 path")]);
     assert_eq!(output.code, 1, "{}", output.stdout);
     assert!(output.stderr.contains("10000 of 10001 users added so far") && output.stderr.contains("campaign_ended"), "{}", output.stderr);

@@ -5,8 +5,8 @@ use utoipa::OpenApi;
 use super::extra_routes;
 use crate::http::admin::{backup, cluster, formats, metrics, replicas, shed};
 use crate::http::api::{
-    audiences, audit, batch, bulk, campaigns, connections, events, key, merge, outcomes, picker, publish, readers, sample_token, settings,
-    targeting, topics, user_export, user_search, users, webhooks,
+    audiences, audit, batch, bulk, campaigns, connections, events, key, lists, merge, outcomes, picker, publish, readers, sample_token,
+    settings, targeting, topics, user_export, user_search, users, webhooks,
 };
 use crate::http::{sso, survey_page, visitors};
 
@@ -47,6 +47,8 @@ pub(super) static ALL: &[fn() -> utoipa::openapi::OpenApi] = documents![
     campaigns::delete,
     campaigns::users,
     campaigns::finished::mark,
+    lists::read,
+    lists::known,
     campaigns::links::create,
     campaigns::answers::answers,
     campaigns::responses::list,

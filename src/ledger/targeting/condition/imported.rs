@@ -11,7 +11,7 @@ const FINISH_TIME: &str = "at";
 
 impl Condition {
     /// Returns whether a user may match because of an import into `campaign`. `history` is that of a user who is
-    /// imported as having finished now, which is the latest possible time.
+    /// imported with the latest possible time.
     pub(crate) fn may_select_imported(&self, campaign: &EngagementId, history: &Inputs) -> bool {
         let user = ImportedUser { campaign, history };
         user.may_yield(&self.root.node, Scope::Audience, true) && user.import_helps(&self.root.node, true)
@@ -43,8 +43,8 @@ impl ImportedUser<'_> {
             (Node::Attribute(name, test), _) => match scope {
                 Scope::Audience => true,
                 Scope::History => {
-                    let passes_now = node.matches(self.history);
-                    passes_now == result || (&*name.text == FINISH_TIME && may_differ_earlier(test, passes_now))
+                    let passes_latest = node.matches(self.history);
+                    passes_latest == result || (&*name.text == FINISH_TIME && may_differ_earlier(test, passes_latest))
                 }
             },
         }
@@ -64,12 +64,12 @@ impl ImportedUser<'_> {
     }
 }
 
-/// Returns whether a test of the finish time can have another result for a time before now.
-fn may_differ_earlier(test: &Test, passes_now: bool) -> bool {
+/// Returns whether a test of the finish time can have another result for a time before the latest one.
+fn may_differ_earlier(test: &Test, passes_latest: bool) -> bool {
     match test {
         Test::Exists => false,
-        Test::Compare(Relation::Greater | Relation::AtLeast, _) => passes_now,
-        Test::Compare(Relation::Less | Relation::AtMost, _) => !passes_now,
+        Test::Compare(Relation::Greater | Relation::AtLeast, _) | Test::NewerThan(_) => passes_latest,
+        Test::Compare(Relation::Less | Relation::AtMost, _) => !passes_latest,
         _ => true,
     }
 }

@@ -1,7 +1,7 @@
 //! The column headers that name user IDs.
 
 /// Known headers, the likeliest first, in the form that [`plain`] returns.
-pub(super) const HEADINGS: [&str; 81] = [
+pub(super) const HEADINGS: [&str; 82] = [
     "userid",
     "userids",
     "uid",
@@ -48,6 +48,7 @@ pub(super) const HEADINGS: [&str; 81] = [
     "klantnummer",
     "memberid",
     "personid",
+    "visitorid",
     "id",
     "ids",
     "username",
@@ -85,20 +86,25 @@ pub(super) const HEADINGS: [&str; 81] = [
     "person",
 ];
 
+/// Headers under which other tools export the ID that the app gave them.
+const EXTERNAL_HEADINGS: [&str; 8] =
+    ["externaluserid", "userexternalid", "externaluid", "extuserid", "extid", "appuserid", "contactexternalid", "customerexternalid"];
+
 /// Returns the letters and digits of a header in lower case.
 pub(super) fn plain(cell: &str) -> String {
     cell.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 
-/// Returns the position of a header in [`HEADINGS`].
+/// Returns the position of a header in [`HEADINGS`]. A header like `external_user_id` ranks as `external_id`.
 pub(super) fn rank(cell: &str) -> Option<usize> {
     let plain = plain(cell);
-    HEADINGS.iter().position(|heading| *heading == plain)
+    let is_external = EXTERNAL_HEADINGS.contains(&plain.as_str());
+    HEADINGS.iter().position(|heading| *heading == if is_external { "externalid" } else { plain.as_str() })
 }
 
-/// Whether the cell is the header `user_id` or a translation of it.
+/// Whether the cell is the header `user_id` or `external_id`, or a translation.
 pub(super) fn is_user_id(cell: &str) -> bool {
-    rank(cell).is_some() && rank(cell) < rank("externalid")
+    rank(cell).is_some() && rank(cell) <= rank("externalid")
 }
 
 /// Whether the cell is a known header like `email` or `login`, which holds the IDs only if no other column does.
@@ -116,5 +122,5 @@ pub(super) fn has_id_suffix(cell: &str) -> bool {
 /// Whether the cell is a header like `user_id`, as opposed to one like `member` that could also be a value.
 pub(super) fn is_unmistakable(cell: &str) -> bool {
     let plain = plain(cell);
-    rank(cell).is_some() && plain.len() > "ids".len() && ["id", "ids", "nr", "nummer", "number"].iter().any(|end| plain.ends_with(end))
+    plain.len() > "ids".len() && ["id", "ids", "nr", "nummer", "number"].iter().any(|end| plain.ends_with(end)) && rank(cell).is_some()
 }

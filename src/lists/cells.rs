@@ -44,10 +44,26 @@ const LABEL_WORDS: [&str; 20] = [
     "export",
     "report",
 ];
-const PLACEHOLDERS: [&str; 9] = ["#N/A", "#NV", "#REF!", "#VALUE!", "#NAME?", "N/A", "NULL", "\\N", "(blank)"];
+/// The texts that spreadsheets, databases and programs write for a missing value.
+const PLACEHOLDERS: [&str; 13] =
+    ["#N/A", "#NV", "#REF!", "#VALUE!", "#NAME?", "N/A", "NULL", "\\N", "(blank)", "None", "NaN", "undefined", "-"];
 /// The characters that start a formula, as in `src/util/export/table.rs`.
 const FORMULA_SIGNS: [char; 12] =
     ['=', '+', '-', '@', '\u{ff1d}', '\u{ff0b}', '\u{ff0d}', '\u{ff20}', '\u{fe66}', '\u{fe62}', '\u{fe63}', '\u{fe6b}'];
+
+/// Whether the character has no width, as those that web pages and chat programs put around copied text.
+pub(super) fn is_invisible(c: char) -> bool {
+    matches!(c, '\u{ad}' | '\u{61c}' | '\u{180e}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}')
+}
+
+pub(super) fn trim(cell: &str) -> &str {
+    cell.trim_matches(|c: char| c.is_whitespace() || is_invisible(c))
+}
+
+/// Returns the text in `="00123"`, with which exports keep a spreadsheet from dropping leading zeros.
+pub(super) fn without_text_formula(cell: &str) -> &str {
+    cell.trim().strip_prefix("=\"").and_then(|rest| rest.strip_suffix('"')).filter(|text| !text.contains('"')).unwrap_or(cell)
+}
 
 /// Removes the apostrophes that our CSV exports put before a possible formula: at the start of a cell, and after a
 /// semicolon.
@@ -62,14 +78,6 @@ pub(super) fn is_shortened(name: &str) -> bool {
     let Some((number, power)) = name.split_once("E+") else { return false };
     let (whole, rest) = number.split_once(['.', ',']).unwrap_or((number, "0"));
     whole.len() == 1 && [whole, rest, power].iter().all(|part| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit()))
-}
-
-/// Whether the ID is a whole number that was formatted with decimals or thousands separators, such as `100234.0`.
-pub(super) fn is_formatted_number(id: &str) -> bool {
-    let whole = id.trim_end_matches('0').strip_suffix(['.', ',']).filter(|_| id.ends_with('0')).unwrap_or(id);
-    let groups: Vec<&str> = whole.split(['.', ',', ' ', '\'', '\u{a0}', '\u{202f}']).collect();
-    let is_grouped = groups.len() > 1 && groups[0].len() <= 3 && groups[1..].iter().all(|group| group.len() == 3);
-    groups.iter().all(|group| shape(group) == Shape::Number) && (is_grouped || (groups.len() == 1 && whole != id))
 }
 
 /// Whether the cell starts or ends a Markdown code block.
@@ -94,7 +102,7 @@ pub(super) fn is_rule(cell: &str) -> bool {
 
 /// Whether the cell is a comment or stands for a missing value.
 pub(super) fn is_placeholder(cell: &str) -> bool {
-    cell.starts_with("# ") || PLACEHOLDERS.contains(&cell)
+    cell.starts_with("# ") || PLACEHOLDERS.iter().any(|placeholder| placeholder.eq_ignore_ascii_case(cell))
 }
 
 pub(super) fn is_number(cell: &str) -> bool {

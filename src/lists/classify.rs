@@ -1,14 +1,14 @@
 //! Decides for each row of a list whether it holds a user.
 
-use super::cells;
-use super::headings;
 use super::layout::{Layout, is_own_export, typical_width};
 use super::rows::Row;
+use super::{cells, headings, ids};
 
 /// The longest run of rows at the top or the bottom that can be titles or notes. A longer run is data.
 const MARGIN_ROWS_MAX: usize = 10;
 /// How many rows in the middle are sampled to learn what an ID looks like.
 const SAMPLE_ROWS: usize = 100;
+pub(super) const TITLE_OR_HEADER: &str = "title or header";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RowKind {
@@ -33,7 +33,8 @@ impl Profile {
     /// Samples the middle of the rows, because titles and totals are at the ends.
     fn of(rows: &[Row], column: usize) -> Profile {
         let is_id = |row: &&Row| !row.cell(column).is_empty() && !row.filled().any(cells::is_total);
-        let rows: Vec<&Row> = rows.iter().filter(is_id).collect();
+        let step = rows.len().div_ceil(SAMPLE_ROWS * 10).max(1);
+        let rows: Vec<&Row> = rows.iter().step_by(step).filter(is_id).collect();
         let middle = &rows[rows.len() / 2..];
         let count = (middle.len() / 2).clamp(1, SAMPLE_ROWS);
         let ids = || middle.iter().take(count).map(|row| row.cell(column));
@@ -61,7 +62,7 @@ pub(super) fn classify(rows: &[Row], layout: Layout) -> Vec<RowKind> {
     let top = if header.is_some() { 0 } else { margin((0..body.len()).map(|index| table.is_heading(index))) };
     let bottom = body.len() - margin((0..body.len()).rev().map(|index| table.is_note(index)));
     kinds.extend((0..body.len()).map(|index| match table.kind(index) {
-        RowKind::User if index < top => RowKind::Unclear("title or header"),
+        RowKind::User if index < top => RowKind::Unclear(TITLE_OR_HEADER),
         RowKind::User if index >= bottom => RowKind::Unclear("note"),
         kind => kind,
     }));
@@ -100,13 +101,12 @@ impl Body<'_> {
             }
             _ if is_labelled_total && cells::is_number(id) && self.profile.has_numbers => RowKind::Unclear("total"),
             _ if is_labelled_total && cells::is_number(id) => RowKind::Skipped("total"),
-            _ if cells::is_placeholder(id) => RowKind::Unclear("placeholder or comment"),
             _ if headings::is_unmistakable(id) && self.rows.len() > 1 => RowKind::Unclear("header"),
             // An unquoted delimiter in a cell shifts the cells after it.
             _ if self.header.is_some_and(|header| row.cells.len() > header.cells.len()) && self.may_be_shifted() => {
                 RowKind::Unclear("more cells than the header")
             }
-            _ => RowKind::User,
+            _ => ids::doubt(id).map_or(RowKind::User, RowKind::Unclear),
         }
     }
 
@@ -120,7 +120,7 @@ impl Body<'_> {
         let (row, profile) = (&self.rows[index], &self.profile);
         let id = row.cell(self.column);
         let middle = &self.rows[self.rows.len() / 2];
-        // A user such as `admin` may precede numeric IDs. The report has a warning instead of a question.
+        // A user such as `admin` may precede numeric IDs. The report has a note instead of a question.
         let is_login = |column: usize| column == self.column && cells::looks_like_login(id);
         let lacks_code = |column: usize| !cells::is_coded(row.cell(column)) && !is_login(column) && cells::is_coded(middle.cell(column));
         if self.width > 1 {

@@ -2,9 +2,13 @@
 
 use std::collections::HashSet;
 
+use super::columns::{self, EXAMINED_COLUMNS_MAX};
+use super::question::Choice;
 use super::rows::{Row, filled_cells_by_column};
-use super::{ListError, cells, headings};
+use super::{ListError, Question, Topic, cells, headings, ids, quoted};
 
+/// The answer that makes every cell an ID.
+pub(super) const EVERY_COLUMN: &str = "all";
 /// How many rows at the top are searched for the header.
 const HEADER_ROWS_MAX: usize = 30;
 
@@ -20,23 +24,17 @@ pub(super) fn find(rows: &[Row], choice: Option<&str>) -> Result<Layout, ListErr
     let header = known_header(rows);
     let Some(choice) = choice.map(str::trim) else {
         return match (header, filled_columns(rows, header).as_slice()) {
-            (Some(index), _) => {
-                let row = &rows[index];
-                let is_own = is_own_export(row);
-                let best = if is_own { headings::rank("user") } else { row.trimmed().filter_map(headings::rank).min() };
-                let is_best = |cell: &str| headings::rank(cell) == best;
-                let is_weak = row.trimmed().any(|cell| is_best(cell) && headings::is_weak(cell));
-                let columns = columns_where(row, |cell| is_best(cell) || (is_weak && headings::has_id_suffix(cell)));
-                // In our own exports, the user comes before the questions, which can have any name.
-                only_column(rows, index, if is_own { &columns[..1] } else { &columns })
-            }
+            (Some(index), _) => only_column(rows, index, &likely_columns(&rows[index], &rows[index + 1..])),
             (None, [column]) => Ok(Layout { header, column: *column }),
-            (None, [0, ..]) if starts_with_ids(rows) => Ok(Layout { header, column: 0 }),
-            (None, columns) => Err(ListError::Column(describe(rows, None, columns))),
+            (None, [0, ..]) if starts_with_ids(rows) && !has_ids_side_by_side(rows) => Ok(Layout { header, column: 0 }),
+            (None, columns) => Err(question(rows, None, columns).into()),
         };
     };
     let columns = filled_columns(rows, header);
-    let missing = || ListError::Invalid(format!("there is no column {choice:?}; the columns are:\n{}", describe(rows, header, &columns)));
+    let missing = || {
+        let listed = columns::describe(choices(rows, header, &columns));
+        ListError::Invalid(format!("there is no column {}; the columns are:{listed}", quoted(choice)))
+    };
     if let Ok(number) = choice.parse::<usize>() {
         let column = number.checked_sub(1).filter(|column| columns.contains(column));
         return column.map(|column| Layout { header, column }).ok_or_else(missing);
@@ -52,33 +50,37 @@ pub(super) fn find(rows: &[Row], choice: Option<&str>) -> Result<Layout, ListErr
     only_column(rows, index, &if exact.is_empty() { columns_where(&rows[index], is_similar) } else { exact })
 }
 
-/// Explains why a column was chosen, if another one could hold the IDs.
-pub(super) fn column_note(rows: &[Row], layout: Layout) -> Option<String> {
-    if let Some(index) = layout.header {
-        let header = &rows[index];
-        let is_doubtful = layout.column > 0 && !is_own_export(header) && first_column_competes(header, &rows[index + 1..]);
-        return is_doubtful
-            .then(|| format!("warning: column 1 ({:?}) could also hold the IDs; hint: pass --column to choose", header.cell(0)));
-    }
-    if filled_columns(rows, None).len() < 2 {
-        return None;
-    }
-    let note = "the table has no header, so column 1 is used";
-    Some(match other_id_column(rows) {
-        Some(other) => format!("warning: {note}, but column {} also looks like IDs; hint: pass --column to choose", other + 1),
-        None => note.to_owned(),
-    })
+/// Returns the question with which the user can choose another column, if there is one.
+pub(super) fn other_columns_question(rows: &[Row], layout: Layout) -> Option<Question> {
+    let columns = filled_columns(rows, layout.header);
+    (columns.len() > 1).then(|| question(rows, layout.header, &columns))
 }
 
-/// Whether the first column may hold the IDs, although another column has a likelier header. Scripts for version 0.1.0
-/// expect the first column, so the other one must not be chosen silently.
-fn first_column_competes(header: &Row, body: &[Row]) -> bool {
-    let Some(value) = values(body, 0).next() else { return false };
-    if header.trimmed().any(headings::is_user_id) {
-        // `user_id` wins over email addresses and over unknown headers such as `order_id`.
-        return is_known(header.cell(0)) && !value.contains('@');
+/// Returns the columns below a known header that may hold the IDs.
+fn likely_columns(header: &Row, body: &[Row]) -> Vec<usize> {
+    if is_own_export(header) {
+        // The user comes before the questions, which can have any name.
+        return columns_where(header, |cell| cell == "user").into_iter().take(1).collect();
     }
-    is_known(header.cell(0)) || starts_with_ids(body)
+    if header.trimmed().any(headings::is_user_id) {
+        return columns_where(header, headings::is_user_id);
+    }
+    let best = header.trimmed().filter_map(headings::rank).min();
+    let is_best = |cell: &str| headings::rank(cell) == best;
+    let is_weak = header.trimmed().any(|cell| is_best(cell) && headings::is_weak(cell));
+    let mut columns = columns_where(header, |cell| is_best(cell) || (is_weak && headings::has_id_suffix(cell)));
+    // In `username,id`, either column could be the app's ID.
+    let first_competes = values(body, 0).next().is_some() && (is_known(header.cell(0)) || starts_with_ids(body));
+    if first_competes && !columns.contains(&0) {
+        columns.insert(0, 0);
+    }
+    columns
+}
+
+/// Whether each line has several IDs, as in `u1, u2` above `u3, u4`.
+fn has_ids_side_by_side(rows: &[Row]) -> bool {
+    let is_like_first = |row: &Row, cell: &str| cells::are_alike(ids::unwrap(row.cell(0)), ids::unwrap(cell));
+    rows.iter().all(|row| row.filled().all(|cell| is_like_first(row, cell)))
 }
 
 /// Whether the first column has distinct IDs or logins. IDs may repeat, unless another column has distinct IDs.
@@ -99,11 +101,11 @@ fn are_distinct_ids(values: &[&str]) -> bool {
 }
 
 fn values_by_column(rows: &[Row]) -> Vec<Vec<&str>> {
-    filled_cells_by_column(rows.iter().map(Row::trimmed))
+    filled_cells_by_column(rows, usize::MAX)
 }
 
 fn values(rows: &[Row], column: usize) -> impl Iterator<Item = &str> {
-    rows.iter().map(move |row| row.cell(column)).filter(|cell| !cell.is_empty())
+    rows.iter().map(move |row| ids::unwrap(row.cell(column))).filter(|cell| !cell.is_empty())
 }
 
 /// Returns the number of filled cells in the middle row, which is unlikely to be a title or a total.
@@ -168,7 +170,7 @@ fn is_known(cell: &str) -> bool {
 fn only_column(rows: &[Row], header: usize, columns: &[usize]) -> Result<Layout, ListError> {
     match columns {
         [column] => Ok(Layout { header: Some(header), column: *column }),
-        _ => Err(ListError::Column(describe(rows, Some(header), columns))),
+        _ => Err(question(rows, Some(header), columns).into()),
     }
 }
 
@@ -178,19 +180,32 @@ fn columns_where(row: &Row, predicate: impl Fn(&str) -> bool) -> Vec<usize> {
 
 /// Returns the columns that have a value in or below the header.
 fn filled_columns(rows: &[Row], header: Option<usize>) -> Vec<usize> {
-    let columns = values_by_column(&rows[header.unwrap_or(0)..]);
-    (0..columns.len()).filter(|column| !columns[*column].is_empty()).collect()
+    let mut is_filled: Vec<bool> = Vec::new();
+    for row in &rows[header.unwrap_or(0)..] {
+        is_filled.resize(is_filled.len().max(row.cells.len()), false);
+        for (is_filled, cell) in is_filled.iter_mut().zip(row.trimmed()) {
+            *is_filled |= !cell.is_empty();
+        }
+    }
+    (0..is_filled.len()).filter(|column| is_filled[*column]).collect()
 }
 
-/// Lists the columns with their first values, one per line.
-fn describe(rows: &[Row], header: Option<usize>, columns: &[usize]) -> String {
+fn question(rows: &[Row], header: Option<usize>, columns: &[usize]) -> Question {
+    let mut choices = choices(rows, header, columns);
+    if header.is_none() {
+        choices.push(Choice::new(EVERY_COLUMN, "Every column"));
+    }
+    Question::new(Topic::Column, "cannot tell which column holds the user IDs", choices)
+}
+
+/// Offers each column by its number, with its first values.
+fn choices(rows: &[Row], header: Option<usize>, columns: &[usize]) -> Vec<Choice> {
     let width = typical_width(rows);
     let start = header.or_else(|| rows.iter().position(|row| row.filled().count() >= width)).unwrap_or(0);
-    let by_column = values_by_column(&rows[start..]);
-    let line = |column: &usize| {
-        let values = by_column.get(*column).into_iter().flatten().take(3);
-        let values: Vec<String> = values.map(|cell| format!("{:?}", cell.chars().take(40).collect::<String>())).collect();
-        format!("  {}: {}", column + 1, values.join(", "))
+    let first_rows = &rows[start..rows.len().min(start + HEADER_ROWS_MAX)];
+    let choice = |column: &usize| {
+        let values: Vec<String> = values(first_rows, *column).take(3).map(quoted).collect();
+        Choice::new((column + 1).to_string(), values.join(", "))
     };
-    columns.iter().map(line).collect::<Vec<_>>().join("\n")
+    columns.iter().take(EXAMINED_COLUMNS_MAX).map(choice).collect()
 }

@@ -1,12 +1,13 @@
-//! Recognises the columns that may hold finish dates. The console has the same rules in `targeting/list/dateColumn.ts`.
+//! Recognises the columns that may hold finish dates.
 //!
 //! Unreadable dates must be noticed too. If their column were ignored, its users would count as having finished today.
 
 use std::ops::RangeInclusive;
 
-use super::columns::Column;
-use super::headings;
-use crate::cli::input::{DateOrder, past_time};
+use super::date_order::DateOrder;
+use super::past_time::past_time;
+use crate::lists::columns::Column;
+use crate::lists::headings;
 
 /// How many cells are sampled to recognise a column.
 const SAMPLE_CELLS: usize = 100;
@@ -46,6 +47,10 @@ impl Column<'_> {
         } else {
             is_mostly(&sample, |cell| resembles_date(cell, now_ms))
         }
+    }
+
+    pub(super) fn may_hold_dates(&self, now_ms: u64) -> bool {
+        self.has_dates(now_ms) || self.damaged_date().is_some()
     }
 
     /// Returns an example if the column seems to hold dates that a spreadsheet has made unreadable.

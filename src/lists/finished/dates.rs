@@ -1,0 +1,121 @@
+//! Reads when each user of a list finished a campaign.
+
+use std::collections::HashMap;
+
+use super::date_order::{DateOrder, find_half_converted, with_slashes};
+use super::past_time::past_time;
+use crate::lists::columns::{self, Column};
+use crate::lists::question::Choice;
+use crate::lists::{Entry, ListError, Question, Rejection, Report, Table, Topic, headings, quoted};
+use crate::util::clock;
+
+const NO_DATES: &str = "none";
+
+#[derive(Clone, Copy)]
+enum DateFormat {
+    /// Dates with slashes or dashes have this order. Dates with points start with the day.
+    AsWritten(DateOrder),
+    /// Dates with points start with the month too.
+    HalfConverted,
+}
+
+/// Returns the chosen column, or else the only column of dates if its header names the finish date. Asks if there are
+/// other dates.
+pub(super) fn find_column<'a>(
+    table: &Table,
+    columns: &'a [Column<'a>],
+    choice: Option<&str>,
+    now_ms: u64,
+    report: &mut Report,
+) -> Result<Option<&'a Column<'a>>, ListError> {
+    match choice {
+        Some(choice) if headings::plain(choice) == NO_DATES => return Ok(None),
+        Some(choice) => return columns::find(columns, choice).map(Some),
+        None if columns.is_empty() => return Ok(None),
+        None => {}
+    }
+    let candidates: Vec<&Column<'_>> = columns.iter().filter(|column| column.has_dates(now_ms)).collect();
+    // A skipped first line may be a header that names another date.
+    let starts_with_user = table.rows.first().is_some_and(|row| row.line == 1);
+    let damaged = columns.iter().find_map(|column| Some((column, column.damaged_date()?)));
+    let found = match (candidates.as_slice(), damaged) {
+        ([], None) => None,
+        ([], Some((column, cell))) => {
+            let text = format!(
+                "{column} may hold dates that a spreadsheet has made unreadable, such as {}; \
+                 hint: to keep the dates, import the original export without saving it in a spreadsheet",
+                quoted(cell)
+            );
+            return Err(column_question(&text, []).into());
+        }
+        ([column], _) if column.names_finish_date() || (column.is_unnamed_second() && starts_with_user) => Some(*column),
+        _ => return Err(column_question("cannot tell which column holds the finish dates", candidates).into()),
+    };
+    let answer = found.map_or_else(|| NO_DATES.to_owned(), |column| column.to_choice().value);
+    report.assumptions.push(column_question("another column may hold the finish dates", columns).answered(answer));
+    Ok(found)
+}
+
+fn column_question<'a>(text: &str, columns: impl IntoIterator<Item = &'a Column<'a>>) -> Question {
+    let choices = columns.into_iter().map(Column::to_choice).chain([Choice::new(NO_DATES, "No dates")]);
+    Question::new(Topic::DateColumn, text, choices.collect())
+}
+
+/// Returns each user who has a valid date, with their latest one, and the rows without a valid date.
+pub(super) fn read_column(
+    table: &Table,
+    column: &Column<'_>,
+    order: Option<DateOrder>,
+    now_ms: u64,
+    report: &mut Report,
+) -> Result<(Vec<Entry>, Vec<Rejection>), ListError> {
+    let format = find_format(column, order)?;
+    let (mut entries, mut rejected): (Vec<Entry>, Vec<Rejection>) = (Vec::new(), Vec::new());
+    let mut entry_by_user: HashMap<&str, usize> = HashMap::new();
+    for (index, row) in table.rows.iter().enumerate() {
+        let (user, cell) = (table.id(row), row.cell(column.index));
+        let time = match format {
+            // Exports leave the cell empty for users who have not finished.
+            _ if cell.is_empty() => Err("no date, so this user may not have finished".to_owned()),
+            DateFormat::AsWritten(order) => past_time(cell, order, now_ms),
+            DateFormat::HalfConverted => past_time(&with_slashes(cell), DateOrder::MonthFirst, now_ms),
+        };
+        let at = match time {
+            Ok(at) => at,
+            Err(cause) => {
+                let value = if cell.is_empty() { String::new() } else { format!("{}: ", quoted(cell)) };
+                rejected.push(Rejection { user: user.to_owned(), detail: format!("line {}: {value}{cause}", row.line) });
+                continue;
+            }
+        };
+        if entries.is_empty() {
+            report.notes.push(format!("read dates from {column}: {} is {}", quoted(cell), clock::rfc3339(at)));
+        }
+        let position = *entry_by_user.entry(user).or_insert(entries.len());
+        match entries.get_mut(position) {
+            Some(entry) => entry.at = entry.at.max(Some(at)),
+            None => entries.push(Entry { row: index, at: Some(at) }),
+        }
+    }
+    Ok((entries, rejected))
+}
+
+fn find_format(column: &Column<'_>, order: Option<DateOrder>) -> Result<DateFormat, Question> {
+    let question = |text: String| {
+        Question::new(Topic::DateOrder, text, vec![Choice::new("day-first", "Day first"), Choice::new("month-first", "Month first")])
+    };
+    match (find_half_converted(&column.cells), order) {
+        (Some(cell), None) => Err(question(format!(
+            "cannot tell whether the day or the month comes first in {}: the other dates start with the month, and a spreadsheet \
+             may have changed its slashes to points",
+            quoted(cell)
+        ))),
+        // The order then only applies to the dates with points.
+        (Some(_), Some(DateOrder::DayFirst)) => Ok(DateFormat::AsWritten(DateOrder::MonthFirst)),
+        (Some(_), Some(DateOrder::MonthFirst)) => Ok(DateFormat::HalfConverted),
+        (None, Some(order)) => Ok(DateFormat::AsWritten(order)),
+        (None, None) => DateOrder::detect(&column.cells).map(DateFormat::AsWritten).map_err(|cell| {
+            question(format!("the dates are ambiguous: cannot tell whether the day or the month comes first, as in {}", quoted(cell)))
+        }),
+    }
+}
