@@ -40,15 +40,15 @@ test("unclear dates need a choice, and an import into a draft can be undone", as
   const page = await openCampaign(t, "draft", { draft: true });
   const text = "user_id,Signed up,Done\nann,2023-01-01,03/12/2024\nbob,2023-01-01,soon\neve,2023-01-01,\n";
   const dialog = await chooseFile(page, text);
-  await expectText(dialog, "Choose the column that shows when each user finished");
-  await field(dialog, "Column with finish dates").selectOption("Done");
-  await expectText(dialog, "The dates are ambiguous.");
+  await expectText(dialog, "Cannot tell which column holds the finish dates.");
+  await field(dialog, "Column with finish dates").selectOption("3");
+  await expectText(dialog, "The dates are ambiguous");
   assert.ok(await button(dialog, "Mark 0 users").isDisabled());
   await field(dialog, "Date order").selectOption("Month first");
-  await expectText(dialog, /is 12 Mar 2024.*bob Row 3: “soon” is not a valid date.*eve Row 4: The date is empty/);
+  await expectText(dialog, /is 2024-03-12.*bob line 3: "soon": not a date.*eve line 4: no date/);
   await checkPage(page, "finished-dates");
   assert.deepEqual(await submit(page, "Mark 1 user"), [{ user: "ann", at: Date.parse("2024-03-12") }]);
-  await expectText(dialog, /Marked 1 of 1 user. 2 rows had no valid date.*bob Row 3/);
+  await expectText(dialog, /Marked 1 of 1 user. 2 rows had no valid date.*bob line 3/);
   await button(dialog, "Close").click();
   const total = page.getByText("1 user marked as finished");
   await total.waitFor();
@@ -81,33 +81,48 @@ test("a long list shows its progress, and each warning once", async (t) => {
     await field(dialog, "Progress").waitFor();
     await route.continue();
   });
+  await field(dialog, "Let follow-ups select these users").check();
   await button(dialog, "Mark 10,001 users").click();
   await expectText(dialog, "Marked 10,001 of 10,001 users.");
   assert.equal(await dialog.getByText("follow-up").count(), 1);
   await checkPage(page, "finished-result");
 });
 
-test("the dialog shows its doubts before it marks, and counts the dates that became earlier", async (t) => {
+test("the dialog marks no user until its doubts are settled", async (t) => {
   const page = await openCampaign(t, "doubts");
   for (const [id, state] of Object.entries({ thanks: "completed", exclusion: { $ne: "completed" } })) {
     await putCampaign(node.api, id, TOUR, { audience: { match: { $campaign: { id: "doubts", match: { state } } } } });
   }
   const dialog = await chooseFile(page, "user_id,browserTime,event\nann,1.77270E+12,completed\nbob,1.77271E+12,started");
-  await expectText(dialog, "“browserTime” may hold dates that a spreadsheet has made unreadable");
-  await expectText(dialog, /Every row counts as finished.*event: “completed” \(1\), “started” \(1\)/);
+  await expectText(dialog, "may show that some of these users did not finish");
+  assert.ok(await button(dialog, "Mark 0 users").isDisabled());
+  await field(dialog, '"completed" (1)').check();
+  await expectText(dialog, "may hold dates that a spreadsheet has made unreadable");
+  await field(dialog, "Column with finish dates").selectOption("No dates");
   await expectText(dialog, "The follow-up “thanks”");
   assert.equal(await dialog.getByText("exclusion").count(), 0);
+  assert.ok(await button(dialog, "Mark 1 user").isDisabled());
   await checkPage(page, "finished-doubts");
-  await submit(page, "Mark 2 users");
-  await expectText(dialog, "Marked 2 of 2 users.");
-  await button(dialog, "Close").click();
+  await field(dialog, "Let follow-ups select these users").check();
+  assert.deepEqual(await submit(page, "Mark 1 user"), ["ann"]);
+  await expectText(dialog, "Marked 1 of 1 user.");
+});
 
-  await chooseFile(page, "user_id;date\nann;11/25/2024\nbob;12.03.2024");
-  await expectText(dialog, "Check the date order for dates like “12.03.2024”");
-  const [, bob] = await submit(page, "Mark 2 users");
-  assert.equal(bob.at, Date.parse("2024-12-03"));
-  await expectText(dialog, "The finish date of 2 users became earlier.");
-  assert.equal(await dialog.getByText("earlier").count(), 1);
+test("an earlier date replaces a later one only on request", async (t) => {
+  const page = await openCampaign(t, "earlier");
+  await node.api.call("POST", "/v1/campaigns/earlier/finished", { body: { users: ["ann"] } });
+  for (const [choice, result] of [
+    ["Keep the later dates", "Marked 0 of 1 user."],
+    ["Replace them, as a correction", "Marked 1 of 1 user."],
+  ]) {
+    const dialog = await chooseFile(page, "user_id;date\nann;2024-11-25");
+    await expectText(dialog, "An earlier import has a later date than this list for 1 user.");
+    assert.ok(await button(dialog, "Mark 1 user").isDisabled());
+    await field(dialog, "Later dates").selectOption(choice);
+    await button(dialog, "Mark 1 user").click();
+    await expectText(dialog, result);
+    await button(dialog, "Close").click();
+  }
 });
 
 test("the review mentions the marks, and a copy says that it lacks them", async (t) => {

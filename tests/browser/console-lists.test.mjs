@@ -81,12 +81,11 @@ test("adding waits for the check, and its result repeats the warning", async (t)
 test("unknown users and a failed check do not block a list", async (t) => {
   const { page, dialog } = await openDialog(t, "unknown", "Add users");
   await field(dialog, "User IDs").fill("new-1\nnew-2");
-  await expectText(dialog, "no known user");
+  await expectText(dialog, /0 of 2 users are known.*“new-1” and “new-2”/);
   assert.ok(await button(dialog, "Add 2 users").isEnabled());
 
   await field(dialog, "User IDs").fill("new-1\nnew-2\nann");
-  await button(dialog, "Add 3 users").click({ trial: true });
-  assert.doesNotMatch(await dialog.innerText(), /known user/);
+  await expectText(dialog, "1 of 3 users are known.");
 
   await page.route(LOOKUP, (route) => route.fulfill({ status: 503 }));
   await field(dialog, "User IDs").fill(EMAILS.ann);
@@ -137,6 +136,19 @@ test("an editor downloads links for a table of addresses", async (t) => {
   assert.equal(JSON.parse(Buffer.from(token.split(".")[1], "base64url")).sub, "bob");
   await expectText(dialog, "Keep it private. The links are long.");
   await checkPage(page, "share-lookup");
+});
+
+test("a mailing waits for the encoding of its names", async (t) => {
+  const { page, dialog } = await openDialog(t, "polish", "Share");
+  await field(dialog, "Upload a file").check();
+  const buffer = Buffer.from("user_id;name\r\nann;\xa3ucja\r\n", "latin1");
+  await field(dialog, "File").setInputFiles({ name: "a.csv", mimeType: "text/csv", buffer });
+  await expectText(dialog, "Line 2 is not UTF-8");
+  assert.ok(await button(dialog, "Download 0 links").isDisabled());
+  await checkPage(page, "list-encoding");
+  await field(dialog, "Encoding").selectOption('"Łucja" (Central European)');
+  const { text } = await download(page, () => button(dialog, "Download 1 link").click());
+  assert.match(text, /ann;Łucja;/);
 });
 
 test("an editor who may not create links is shown the setting", async (t) => {

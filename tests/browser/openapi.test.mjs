@@ -202,8 +202,8 @@ test("what readers and operators are answered is as described", async () => {
   await ask("GET /v1/cluster/backup", {}, 400);
   await ask("POST /v1/cluster/nodes/{name}/drain", { name: "nobody" }, 404);
   await ask("POST /v1/cluster/nodes/{name}/drain", { name: "n1" }, 409);
-  await ask("POST /v1/cluster/nodes/{name}/drain", { name: "n1", query: "?dry_run=true" }, 200);
-  await ask("DELETE /v1/cluster/nodes/{name}", { name: "n1", query: "?dry_run=true" }, 200);
+  await ask("POST /v1/cluster/nodes/{name}/drain", { name: "n1", query: "?dry_run=true" }, 409);
+  await ask("DELETE /v1/cluster/nodes/{name}", { name: "n1", query: "?dry_run=true" }, 409);
   await ask("POST /v1/cluster/nodes/{name}/drain", { name: "%ff" }, 400);
   await ask("POST /v1/cluster/nodes/{name}/shed", { name: "n1", query: "?count=1" }, 200);
   await ask("POST /v1/cluster/nodes/{name}/shed", { name: "nobody", query: "?count=1" }, 404);
@@ -589,6 +589,8 @@ test("a node without a majority says so as described, and members leave as descr
     await Promise.all(others.map((node) => node.start()));
     await cluster.whole();
     const { name } = others[0];
+    await askOf(left, "POST /v1/cluster/nodes/{name}/drain", { name, query: "?dry_run=true" }, 200);
+    await askOf(left, "DELETE /v1/cluster/nodes/{name}", { name, query: "?dry_run=true" }, 200);
     await askOf(left, "POST /v1/cluster/nodes/{name}/drain", { name }, 202);
     await until("it is drained", async () => (await call(left, "DELETE /v1/cluster/nodes/{name}", { name })).status === 202);
     await askOf(left, "DELETE /v1/cluster/nodes/{name}", { name }, 202);

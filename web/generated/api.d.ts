@@ -783,6 +783,38 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/lists/known": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post: operations["findKnownUsers"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/lists/read": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post: operations["readList"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/messages": {
         parameters: {
             query?: never;
@@ -1313,6 +1345,7 @@ export interface components {
         AudienceEstimate: {
             exact: boolean;
             known: number;
+            needs_tags?: boolean;
             users: number;
             warnings: string[];
         };
@@ -1464,6 +1497,7 @@ export interface components {
             window: string;
         };
         CampaignFinished: {
+            keep_later?: boolean | null;
             undo?: boolean | null;
             users: components["schemas"]["FinishedItem"][];
         };
@@ -1741,6 +1775,7 @@ export interface components {
         };
         FinishedAnswer: {
             backdated?: number;
+            follow_ups?: string[];
             known?: number;
             marked: number;
             results: components["schemas"]["FinishedResult"][];
@@ -1878,6 +1913,18 @@ export interface components {
             warnings?: string[];
         };
         KeywordRule: "anywhere" | "words";
+        KnownIds: {
+            known: string[];
+            warnings?: string[];
+        };
+        KnownRequest: {
+            users: string[];
+        };
+        KnownUsers: {
+            known: number;
+            total: number;
+            unknown: string[];
+        };
         Link: {
             token: string;
             url: string | null;
@@ -1897,6 +1944,27 @@ export interface components {
             links: components["schemas"]["Link"][];
             warnings?: string[];
         };
+        ListChoice: {
+            label: string;
+            value: string;
+        };
+        ListQuestion: {
+            answer?: string | null;
+            choices: components["schemas"]["ListChoice"][];
+            column?: string | null;
+            text: string;
+            topic: components["schemas"]["ListTopic"];
+        };
+        ListReading: {
+            list?: components["schemas"]["UserList"] | null;
+            question?: components["schemas"]["ListQuestion"] | null;
+            warnings?: string[];
+        };
+        ListRejection: {
+            detail: string;
+            user: string;
+        };
+        ListTopic: "encoding" | "column" | "unclear_rows" | "where" | "date_column" | "date_order";
         ListedAnswer: {
             results: components["schemas"]["ListedResult"][];
             warnings?: string[];
@@ -2482,6 +2550,18 @@ export interface components {
             user: string;
             warnings?: string[];
         };
+        UserList: {
+            assumptions: components["schemas"]["ListQuestion"][];
+            columns: string[];
+            delimiter: string;
+            id_column: number;
+            known: components["schemas"]["KnownUsers"];
+            notes: string[];
+            rejected: components["schemas"]["ListRejection"][];
+            rows: string[][];
+            times: number[];
+            users: string[];
+        };
         UserResponses: {
             merged_ids: string[];
             responses: components["schemas"]["ExportedResponse"][];
@@ -2550,6 +2630,7 @@ export interface components {
         WebhookAnswer: {
             batch: number;
             behind: number;
+            behind_exact: boolean;
             campaigns: string[];
             cursor: string;
             error?: string | null;
@@ -2619,6 +2700,7 @@ export interface components {
             step: number;
             warnings?: string[];
         };
+        Workbook: string;
         ZoneAnswer: {
             metadata_at_risk: boolean;
             name: string;
@@ -4168,6 +4250,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
+                    "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet": components["schemas"]["Workbook"];
                     "application/x-ndjson": string;
                     "text/csv": components["schemas"]["AnswerTable"];
                 };
@@ -4246,6 +4329,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
+                    "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet": components["schemas"]["Workbook"];
                     "application/x-ndjson": string;
                     "text/csv": components["schemas"]["AssignmentTable"];
                 };
@@ -4463,7 +4547,9 @@ export interface operations {
     };
     markFinished: {
         parameters: {
-            query?: never;
+            query?: {
+                dry_run?: boolean;
+            };
             header?: never;
             path: {
                 id: string;
@@ -4803,6 +4889,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
+                    "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet": components["schemas"]["Workbook"];
                     "application/x-ndjson": string;
                     "text/csv": components["schemas"]["ResponseTable"];
                 };
@@ -6112,6 +6199,181 @@ export interface operations {
                 };
             };
             429: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    findKnownUsers: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["KnownRequest"];
+            };
+        };
+        responses: {
+            200: {
+                headers: {
+                    "Engage-Warning": components["headers"]["Warning"];
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["KnownIds"];
+                };
+            };
+            400: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            401: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            403: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            413: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            415: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    readList: {
+        parameters: {
+            query?: {
+                purpose?: string;
+                encoding?: string;
+                column?: string;
+                unclear_rows?: string;
+                where?: string;
+                date_column?: string;
+                date_order?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "text/csv": string;
+            };
+        };
+        responses: {
+            200: {
+                headers: {
+                    "Engage-Warning": components["headers"]["Warning"];
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListReading"];
+                };
+            };
+            400: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            401: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            403: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            413: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: {
                 headers: {
                     "X-Request-Id": components["headers"]["RequestId"];
                     [name: string]: unknown;
@@ -7914,6 +8176,15 @@ export interface operations {
                 };
             };
             403: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            404: {
                 headers: {
                     "X-Request-Id": components["headers"]["RequestId"];
                     [name: string]: unknown;

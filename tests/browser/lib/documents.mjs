@@ -131,7 +131,8 @@ export class Routes {
   /** What was answered well was asked as it is described. */
   #request(operation, status, sent) {
     if (status >= 300 || sent === undefined || !operation.requestBody) return [];
-    const { schema } = operation.requestBody.content["application/json"];
+    const { content } = operation.requestBody;
+    const { schema } = content["application/json"] ?? content["text/csv"];
     return this.#schemas.faultsOf(schema, sent).map((fault) => `the request: ${fault}`);
   }
 }

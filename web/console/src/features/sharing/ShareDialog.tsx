@@ -6,6 +6,7 @@ import type { Campaign } from "@/api/types";
 import type { Payload } from "@/features/content/payload";
 import { personalize } from "@/features/content/personalize";
 import { questionsOf } from "@/features/results/questions/model";
+import type { UserList } from "@/features/targeting/list/reader";
 import { useUserList } from "@/features/targeting/list/useUserList";
 import { VisitorsDisabled } from "@/features/targeting/VisitorsCard";
 import { safeName, saveFile } from "@/lib/files";
@@ -33,10 +34,10 @@ export function ShareDialog({ campaign, onClose }: { campaign: Campaign; onClose
   const pageUrl = `${(public_url ?? NODE_URL.href).replace(/\/+$/, "")}/s`;
   const [part, setPart] = useState<keyof typeof PARTS>("links");
   const [expires, setExpires] = useState<keyof typeof EXPIRIES>("30d");
-  const { fields, list, users: listed, isReady, warning, lookup } = useUserList();
+  const { fields, list, users: listed, isReady, warning, lookup } = useUserList("merge");
   const { fields: reminderFields, users } = useReminder(campaign, listed);
   const download = useMutation({
-    mutationFn: async () => {
+    mutationFn: async (list: UserList) => {
       const { tokens, warnings } = await createTokens(campaign.id, users, expires);
       const file = new Blob([toMailMerge(list, tokens, pageUrl, lookup)], { type: "text/csv" });
       saveFile(`${safeName(campaign.id)}-links.csv`, file);
@@ -46,7 +47,7 @@ export function ShareDialog({ campaign, onClose }: { campaign: Campaign; onClose
   const result = download.data?.users === users ? download.data : undefined;
   const action = {
     label: download.isPending ? "Creating links…" : `Download ${plural(users.length, "link")}`,
-    run: download.mutate,
+    run: () => list && download.mutate(list),
     isDisabled: !isReady || users.length === 0,
   };
   const hasForm = part === "links" && canCreateLinks;

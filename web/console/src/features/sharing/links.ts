@@ -1,8 +1,8 @@
 // Creates personal links, and writes them as CSV for a mail merge.
 
 import { api, bodyOf } from "@/api/client";
-import { addressOf, type Lookup } from "@/features/targeting/list/lookup";
-import type { UserList } from "@/features/targeting/list/parse";
+import type { Lookup } from "@/features/targeting/list/lookup";
+import type { UserList } from "@/features/targeting/list/reader";
 import { toCsv } from "@/lib/csv";
 
 const BATCH_SIZE = 10_000;
@@ -30,32 +30,29 @@ export async function createTokens(
 
 /** Returns one row per token. It has the cells of the user's first row in the list, then the link and the token. */
 export function toMailMerge(
-  { layout, columns, rows }: UserList,
+  list: Pick<UserList, "users" | "rows" | "columns" | "id_column" | "delimiter">,
   tokens: Map<string, string>,
   pageUrl: string,
   lookup?: Lookup,
 ): string {
-  const isTable = layout.column !== "all";
-  const idIndex = isTable ? Number(layout.column) : 0;
-  const rowsByEntry = new Map(isTable ? rows.toReversed().map((row) => [row[idIndex], row]) : []);
-  const idName = lookup ? "email" : "user";
-  const names = isTable
-    ? columns.map((name, index) => (index === idIndex && !layout.hasHeader ? idName : name))
-    : [idName];
+  const rowsByEntry = new Map(list.users.map((entry, index) => [entry, list.rows[index] ?? []]));
+  // The node calls the IDs of a list without a header `user`, but a mail tool needs to find the addresses.
+  const names = list.columns.map((name, index) =>
+    lookup && index === list.id_column && name === "user" ? "email" : name,
+  );
   // The list may be the file of an earlier mailing.
   const kept = [...names.entries()].filter(([, name]) => name !== LINK_COLUMN && name !== TOKEN_COLUMN);
   const table = [
     [...kept.map(([, name]) => name), LINK_COLUMN, TOKEN_COLUMN],
     ...[...tokens].map(([user, token]) => {
       const entry = lookup?.entries.get(user) ?? user;
-      const row = [...(rowsByEntry.get(entry) ?? [entry])];
-      // Mail tools expect an address without a name or `mailto:`.
-      if (lookup) row[idIndex] = addressOf(entry) ?? entry;
+      const row = (rowsByEntry.get(entry) ?? []).slice();
+      row[list.id_column] = entry;
       return [...kept.map(([index]) => row[index] ?? ""), `${pageUrl}#${token}`, token];
     }),
   ];
   // A list with semicolons comes from a spreadsheet that also expects them.
-  const delimiter = layout.separator === ";" ? ";" : ",";
+  const delimiter = list.delimiter === ";" ? ";" : ",";
   return `\ufeff${toCsv(table, { delimiter, isSignedNumber })}\r\n`;
 }
 

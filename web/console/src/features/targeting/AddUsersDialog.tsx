@@ -9,7 +9,7 @@ import { useUpload } from "./list/upload";
 import { useUserList } from "./list/useUserList";
 
 export function AddUsersDialog({ campaignId, onClose }: { campaignId: string; onClose: () => void }): ReactNode {
-  const { fields, users, isReady, warning, lookup } = useUserList();
+  const { fields, users, isReady, warning, lookup } = useUserList("ids");
   const { upload, progress, stop } = useUpload(users, (batch) =>
     bodyOf(api.POST("/v1/campaigns/{id}/users", { params: { path: { id: campaignId } }, body: { users: batch } })),
   );

@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from "react";
 import { refreshCampaigns } from "@/api/campaigns";
 import { hasStatus, isTransient } from "@/api/errors";
 
-const BATCH_SIZE = 10_000;
+export const BATCH_SIZE = 10_000;
 const ATTEMPTS_MAX = 5;
 
 export interface Failure {
@@ -14,8 +14,6 @@ export interface Failure {
 export interface Progress {
   changed: number;
   unchanged: number;
-  /** How many users' finish dates became earlier. */
-  backdated: number;
   failed: Failure[];
   warnings: string[];
 }
@@ -23,7 +21,6 @@ export interface Progress {
 /** Sends one batch. Sending a user twice must be harmless. */
 type Send = (users: string[]) => Promise<{
   results: { status: string; detail?: string | null; retry_after?: number | null }[];
-  backdated?: number;
   warnings?: string[] | null;
 }>;
 
@@ -51,7 +48,7 @@ export function useUpload(users: string[], send: Send): Upload {
 
 /** Yields the totals at the start and after each request. */
 async function* sendAll(users: string[], send: Send, signal: AbortSignal): AsyncGenerator<Progress> {
-  const progress: Progress = { changed: 0, unchanged: 0, backdated: 0, failed: [], warnings: [] };
+  const progress: Progress = { changed: 0, unchanged: 0, failed: [], warnings: [] };
   yield { ...progress };
   for (let start = 0; start < users.length; start += BATCH_SIZE) {
     let pending = users.slice(start, start + BATCH_SIZE);
@@ -71,8 +68,7 @@ async function* sendAll(users: string[], send: Send, signal: AbortSignal): Async
 
 /** Adds the results to `progress`, and returns the users to retry. */
 async function sendBatch(users: string[], send: Send, progress: Progress, canRetry: boolean): Promise<string[]> {
-  const { results, backdated = 0, warnings } = await send(users);
-  progress.backdated += backdated;
+  const { results, warnings } = await send(users);
   progress.warnings.push(...(warnings ?? []));
   const retries: string[] = [];
   for (const [index, user] of users.entries()) {

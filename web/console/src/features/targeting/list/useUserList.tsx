@@ -1,21 +1,34 @@
-import { useMutation } from "@tanstack/react-query";
+import { skipToken, useQuery } from "@tanstack/react-query";
 import { type ReactNode, useMemo, useState } from "react";
-import { readTextFile } from "@/lib/files";
-import { Checkbox, Field, Segmented, TextArea } from "@/ui/Field";
-import { Notice } from "@/ui/Notice";
+import { useDebounce } from "use-debounce";
+import { TYPING_PAUSE_MS } from "@/lib/typing";
+import { ErrorNotice, Notice } from "@/ui/Notice";
 import { ListPreview } from "./ListPreview";
 import type { Lookup } from "./lookup";
-import { type Layout, readList, type UserList } from "./parse";
+import { QuestionFields } from "./QuestionFields";
+import {
+  type Answer,
+  keyOf,
+  LIST_QUERY,
+  type Purpose,
+  readList,
+  toParameters,
+  type UserList,
+  withAnswer,
+} from "./reader";
 import { Unmatched } from "./Unmatched";
-import { useListCheck } from "./useListCheck";
+import { useAddressCheck } from "./useAddressCheck";
+import { useListSource } from "./useListSource";
 
-const FILE_MAX_BYTES = 20_000_000;
+const NO_USERS: string[] = [];
+const NO_KNOWN_USER = "This list has no known user. The entries may be wrong, or the users have not connected yet.";
 
 interface UserListForm {
   fields: ReactNode;
-  list: UserList;
+  /** Undefined until the node has read the list without a question. */
+  list?: UserList;
   users: string[];
-  /** False while the list is empty or invalid, or is being checked. */
+  /** False while the list is empty or unclear, or is being checked. */
   isReady: boolean;
   /** Why the list may reach nobody. The dialog repeats it with its result. */
   warning?: string;
@@ -23,78 +36,47 @@ interface UserListForm {
 }
 
 /** Returns the fields for a pasted or uploaded list, and the users that it has. */
-export function useUserList(): UserListForm {
-  const [source, setSource] = useState("paste");
-  const [text, setText] = useState("");
-  const [choices, setChoices] = useState<Partial<Layout>>({});
-  const [skipsFlagged, setSkipsFlagged] = useState(false);
-  const list = useMemo(() => readList(text, choices), [text, choices]);
-  const entries = useMemo(() => {
-    const skipped = new Set(skipsFlagged ? list.warnings.flatMap(({ ids }) => ids) : []);
-    return list.error ? [] : list.ids.filter((id) => !skipped.has(id));
-  }, [list, skipsFlagged]);
-  const { notice, isPending, warning, lookup } = useListCheck(entries);
+export function useUserList(purpose: Purpose): UserListForm {
+  const { fields: sourceFields, file } = useListSource();
+  const [settledFile] = useDebounce(file, TYPING_PAUSE_MS);
+  // The answers apply to one list and purpose, because the next file may have other columns.
+  const [given, setGiven] = useState<{ file?: Blob; purpose: Purpose; answers: Answer[] }>();
+  const answers = given && given.file === file && given.purpose === purpose ? given.answers : [];
+  const isSettled = file instanceof File || file === settledFile;
+  const reading = useQuery({
+    ...LIST_QUERY,
+    queryKey: ["list", file && keyOf(file), purpose, toParameters(answers)],
+    queryFn: file && isSettled ? ({ signal }) => readList(file, purpose, answers, signal) : skipToken,
+  });
+  const question = reading.data?.question ?? undefined;
+  const list = reading.data?.list ?? undefined;
+  const entries = list?.users ?? NO_USERS;
+  const { notice, isPending, warning, lookup } = useAddressCheck(entries);
   const users = useMemo(() => (lookup ? [...lookup.entries.keys()] : entries), [lookup, entries]);
-  function changeText(next: string): void {
-    if (next.split("\n", 1)[0] !== text.split("\n", 1)[0]) setChoices({});
-    setText(next);
-  }
   const fields = (
     <>
-      <ListSource source={source} text={text} onSource={setSource} onChange={changeText} />
-      {text.trim() !== "" && !lookup && (
-        <ListPreview list={list} onChoose={(choice) => setChoices({ ...choices, ...choice })} />
+      {sourceFields}
+      {!lookup && (
+        <QuestionFields
+          answers={answers}
+          questions={question ? [question] : (list?.assumptions ?? [])}
+          onAnswer={(answer) => setGiven({ file, purpose, answers: withAnswer(answers, answer) })}
+        />
       )}
-      {list.warnings.length > 0 && !lookup && (
-        <Checkbox label="Leave out IDs with a warning" value={skipsFlagged} onChange={setSkipsFlagged} />
-      )}
+      {file && reading.isPending && <Notice>Checking the list…</Notice>}
+      <ErrorNotice error={reading.error} />
+      {list && !lookup && <ListPreview list={list} />}
       {notice}
       <Unmatched lookup={lookup} />
     </>
   );
-  return { fields, list, users, isReady: users.length > 0 && !isPending, warning, lookup };
-}
-
-interface ListSourceProps {
-  source: string;
-  text: string;
-  onSource: (source: string) => void;
-  onChange: (text: string) => void;
-}
-
-function ListSource({ source, text, onSource, onChange }: ListSourceProps): ReactNode {
-  const read = useMutation({ mutationFn: (file: File) => readTextFile(file, FILE_MAX_BYTES), gcTime: 0 });
-  function load(file?: File): void {
-    onChange("");
-    read.reset();
-    if (file) read.mutate(file, { onSuccess: onChange });
-  }
-  function changeSource(next: string): void {
-    onSource(next);
-    load();
-  }
-  return (
-    <>
-      <Segmented
-        label="Source"
-        options={{ paste: "Paste", file: "Upload a file" }}
-        value={source}
-        onChange={changeSource}
-      />
-      {source === "paste" ? (
-        <TextArea
-          label="User IDs"
-          hint="One per line, or rows from a spreadsheet."
-          rows={4}
-          value={text}
-          onChange={onChange}
-        />
-      ) : (
-        <Field label="File" hint="CSV or text, up to 20 MB. Save an Excel workbook as CSV first.">
-          {(control) => <input {...control} type="file" onChange={(event) => load(event.target.files?.[0])} />}
-        </Field>
-      )}
-      {read.error && <Notice tone="danger">{read.error.message}</Notice>}
-    </>
-  );
+  const hasNoKnownUser = !lookup && list?.known.known === 0;
+  return {
+    fields,
+    list,
+    users,
+    isReady: users.length > 0 && !isPending,
+    warning: warning ?? (hasNoKnownUser ? NO_KNOWN_USER : undefined),
+    lookup,
+  };
 }

@@ -1,1 +1,0 @@
-import{Xn as e,Zn as t,vr as n}from"./index-CwkN0jUU.js";var r=n({queryKey:[`attributes`],queryFn:({signal:n})=>t(e.GET(`/v1/attributes`,{signal:n})),staleTime:6e4});export{r as t};

@@ -1,1 +1,0 @@
-import{$n as e,er as t,f as n,tr as r}from"./index-CwkN0jUU.js";var i=t=>`${e}record-${t}`,a=({path:e,name:t})=>r(i(e),t);function o(e,r){let a=n(e).filter(e=>e.path===r);return a.find(({name:e})=>e===t(i(r)))??a[0]??null}export{o as n,a as t};
