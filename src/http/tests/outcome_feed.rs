@@ -385,7 +385,8 @@ proptest! {
         happened in prop::collection::vec((0usize..6, 0u64..4), 0..900),
         limits in prop::collection::vec(1usize..400, 1..8),
     ) {
-        let node = node();
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
+        let node = runtime.block_on(async { node() });
         let mut at = 100;
         let mut expected: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for (number, (user, passed)) in happened.iter().enumerate() {
@@ -394,7 +395,6 @@ proptest! {
             node.read.happened(&user, &number.to_string(), at);
             expected.entry(user).or_default().push(number.to_string());
         }
-        let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
         let mut seen: BTreeMap<String, Vec<String>> = BTreeMap::new();
         let mut after: Option<Cursor> = None;
         let mut last_at = 0;
