@@ -38,6 +38,12 @@ const TOPICS: [(&str, Topic); 6] = [
     ("date_order", Topic::DateOrder),
 ];
 
+/// The bytes of the file. Any content type is accepted.
+#[derive(ToSchema)]
+#[schema(value_type = String, format = Binary)]
+#[expect(dead_code, reason = "it only describes the request")]
+struct ListFile(Vec<u8>);
+
 /// Either a question or the list.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct ListReading<'a> {
@@ -87,7 +93,7 @@ struct UserList<'a> {
         ("date_column" = Option<String>, Query, description = "The column of the finish dates: a header, a number from 1, or `none`."),
         ("date_order" = Option<String>, Query, description = "`day-first` or `month-first`."),
     ),
-    request_body(content = String, content_type = "text/csv", example = "user_id,name\nann,Ann Lee\n"),
+    request_body(content = inline(ListFile), content_type = "application/octet-stream"),
     responses((status = 200, description = "The list, or a question about it.", body = ListReading)),
 )]
 pub(crate) async fn read(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {

@@ -132,7 +132,7 @@ export class Routes {
   #request(operation, status, sent) {
     if (status >= 300 || sent === undefined || !operation.requestBody) return [];
     const { content } = operation.requestBody;
-    const { schema } = content["application/json"] ?? content["text/csv"];
+    const { schema } = content["application/json"] ?? content["application/octet-stream"];
     return this.#schemas.faultsOf(schema, sent).map((fault) => `the request: ${fault}`);
   }
 }

@@ -140,7 +140,8 @@ impl Modify for Keys {
                 add_problem(operation, "413", "`too_large`: the body or payload exceeds its size limit.");
             }
             // Client routes accept any content type, because beacons send `text/plain`.
-            let takes_json = matches!(&operation.request_body, Some(RefOr::T(body)) if !body.content.contains_key("text/csv"));
+            let takes_json =
+                matches!(&operation.request_body, Some(RefOr::T(body)) if !body.content.contains_key("application/octet-stream"));
             if takes_json && needs_key {
                 add_problem(operation, "415", "`unsupported_media_type`: the content type is not JSON.");
             }
