@@ -69,6 +69,9 @@ fn likely_columns(header: &Row, body: &[Row]) -> Vec<usize> {
     let is_best = |cell: &str| headings::rank(cell) == best;
     let is_weak = header.trimmed().any(|cell| is_best(cell) && headings::is_weak(cell));
     let mut columns = columns_where(header, |cell| is_best(cell) || (is_weak && headings::has_id_suffix(cell)));
+    if header.trimmed().any(|cell| is_best(cell) && headings::plain(cell) == "user") {
+        return columns;
+    }
     // In `username,id`, either column could be the app's ID.
     let first_competes = values(body, 0).next().is_some() && (is_known(header.cell(0)) || starts_with_ids(body));
     if first_competes && !columns.contains(&0) {
