@@ -208,7 +208,8 @@ test("dates are UTC days, and an invalid link shows no results", async (t) => {
   ]) {
     await visit(page, `effort?${query}`);
     await expectText(page.getByRole("alert"), message);
-    assert.equal(await page.getByRole("figure").count(), 0);
+    // The previous results stay until their own request has failed too.
+    await page.getByRole("figure").first().waitFor({ state: "detached" });
   }
   await button(page, "Clear filters").click();
   await stat(page, "CES").waitFor();
