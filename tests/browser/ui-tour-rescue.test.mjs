@@ -322,14 +322,14 @@ for (const [name, leave] of Object.entries({
   });
 }
 
-/** Lists the steps that the page reports as missing from now on. */
+/** Lists the steps that the page reports as missing from now on. A report that is sent again counts once. */
 async function watchReports(page) {
   await page.waitForFunction(() => window.engage?.deliveries.length === 1);
   await page.evaluate(() => {
-    window.reports = [];
-    engage.on("message", ({ message }) => message.missing && reports.push(message.missing));
+    window.reports = new Map();
+    engage.on("message", ({ message }) => message.missing && reports.set(message.request, message.missing));
   });
-  return () => page.evaluate(() => reports);
+  return () => page.evaluate(() => [...reports.values()]);
 }
 
 for (const record_stops of [true, false]) {

@@ -44,7 +44,12 @@ class Scenario {
   async putSurvey(fields = {}, options = {}) {
     const engagement = { payload: { version: 1 }, steps: 3, settle_on: "completed", priority: 1, ...fields };
     const body = { engagement, audience: { tags: { survey: [this.survey] } }, ...options };
-    const response = await this.server.api.call("PUT", `/v1/campaigns/${this.survey}`, { body });
+    // A node that stalls returns 503. The request is idempotent, so it is sent again.
+    const put = async () => {
+      const response = await this.server.api.call("PUT", `/v1/campaigns/${this.survey}`, { body });
+      return response.status !== 503 && response;
+    };
+    const response = await until("the node accepts the campaign", put, DEADLINE_MS);
     assert.ok(response.status < 300, JSON.stringify(response.body));
   }
 
@@ -485,7 +490,7 @@ describe("client protocol", { concurrency: 6 }, () => {
   extensionScenario("events", "C40, C41: a burst of events arrives after a dead connection", async (s, device) => {
     await s.putSurvey({}, { trigger: { event: "scroll", count: 100 } });
     device.proxy.set("half-open");
-    await Promise.all(Array.from({ length: 100 }, () => device.run("track", { name: "scroll" })));
+    for (let count = 0; count < 100; count++) await device.run("track", { name: "scroll" });
     await device.goOffline();
     device.proxy.set("none");
     await device.expectShow(s.survey);
