@@ -24,7 +24,7 @@ use serde_json::value::RawValue;
 
 use self::add::Add;
 use self::delete_response::DeleteResponse;
-use self::display::{rows, sentences, storage_warning};
+use self::display::{details, storage_warning, table_rows};
 use self::ending::{Archive, Delete, End};
 use self::experiment::Winner;
 use self::finished::Finished;
@@ -139,7 +139,7 @@ impl Campaigns {
                 let list = options.target.api(Permission::AnyRole)?.campaign_list().await?;
                 output::warnings(&list.warnings);
                 output::warnings(list.storage.and_then(storage_warning).as_slice());
-                if options.json { output::json(&list.campaigns) } else { output::data(output::table(&rows(&list.campaigns))) }
+                if options.json { output::json(&list.campaigns) } else { output::data(output::table(&table_rows(&list.campaigns))) }
             }
             CampaignVerb::Show(one) => one.options.show(&one.options.target.api(Permission::AnyRole)?.campaign_status(&one.id).await?),
             CampaignVerb::Pause(one) => one.options.show(&one.api()?.patch_campaign_with_status(&one.id, &json!({"paused": true})).await?),
@@ -191,7 +191,7 @@ impl CampaignArgs {
 impl OutputOptions {
     fn show(&self, status: &CampaignStatus) -> anyhow::Result<()> {
         output::warnings(&status.campaign.warnings);
-        if self.json { output::json(status) } else { output::data(sentences(status)) }
+        if self.json { output::json(status) } else { output::data(details(status)) }
     }
 }
 

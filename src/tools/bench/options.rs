@@ -109,6 +109,10 @@ pub struct Options {
     pub user_count: usize,
     /// Duration of the measurement.
     pub span: Duration,
+    /// Requested time between snapshots in `answers` and `attributes`.
+    pub snapshot_interval: Duration,
+    /// Requested value of `outcomes.keep` in `history`.
+    pub outcomes_keep: Duration,
     /// Duration of the load before measurement starts.
     pub warm_up: Duration,
     /// Exchanges per second (open loop). With `None`, a user starts an exchange when the last one ends (closed loop).

@@ -63,7 +63,7 @@ pub(crate) async fn run(options: &Options, response_count: usize, show: Show<'_>
 async fn measure_outcomes(report: &mut Report, own: Own, options: &Options, show: Show<'_>) -> Result<(), BenchError> {
     show(Stage::step(format!("starting {} nodes in this process for the outcomes", own.node_count)));
     // Memory is measured after every shard has taken a snapshot. These snapshots are larger than the first part's.
-    let interval_ms = snapshot_interval(options.span.saturating_mul(3)).as_millis();
+    let interval_ms = snapshot_interval(options.snapshot_interval.saturating_mul(3)).as_millis();
     let in_process = InProcessCluster::start(own, &format!("snapshot_interval = \"{interval_ms}ms\"\n{LIMITS}")).await?;
     let mut small = Survey::start(&in_process, SMALL_RESPONSES, options.payload_bytes).await?;
     small.answer(&(0..SMALL_RESPONSES).collect::<Vec<_>>()).await?;

@@ -4,7 +4,7 @@
 //!
 //! Years pass in minutes here, so the job shortens two periods. Otherwise it would measure their length, not history:
 //!
-//! - `outcomes.keep` is the span of the run's options, and at least a minute. The default would keep every outcome.
+//! - `outcomes.keep` is [`Options::outcomes_keep`], and at least a minute. The default would keep every outcome.
 //! - Snapshots are frequent, so that both restarts replay a log of similar length.
 //!
 //! The log's journal and write buffers still fill and empty in cycles, so restart time and memory vary between runs.
@@ -53,7 +53,7 @@ type Figure = (&'static str, &'static str, f64);
 /// Returns [`BenchError`] if the job cannot be completed.
 pub(crate) async fn run_history(options: &Options, campaign_count: usize, show: Show<'_>) -> Result<Report, BenchError> {
     let LoadTarget::Own(own) = options.place else { return Err(BenchError::NeedsOwnNodes { job: options.job.name() }) };
-    let more = format!("snapshot_interval = \"5s\"\n[outcomes]\nkeep = \"{}s\"\n", options.span.max(KEEP_MIN).as_secs());
+    let more = format!("snapshot_interval = \"5s\"\n[outcomes]\nkeep = \"{}s\"\n", options.outcomes_keep.max(KEEP_MIN).as_secs());
     let nodes = TargetNodes::start(own, options, &more, &|progress| show(Stage::Nodes(progress))).await?;
     let mut run = HistoryRun { nodes, options, show, tally: Tally::new(), broken: Vec::new() };
     let early_count = EARLY_COUNT.min(campaign_count / 2);

@@ -34,7 +34,7 @@ pub(crate) async fn measure(
     response_count: usize,
     show: Show<'_>,
 ) -> Result<(), BenchError> {
-    let interval = snapshot_interval(options.span);
+    let interval = snapshot_interval(options.snapshot_interval);
     show(Stage::step(format!("starting {} nodes in this process for the response store", own.node_count)));
     let cluster = InProcessCluster::start(own, &format!("snapshot_interval = \"{}ms\"\n{LIMITS}", interval.as_millis())).await?;
     let respondent_count = response_count.div_ceil(2).min(RESPONDENTS_MAX);

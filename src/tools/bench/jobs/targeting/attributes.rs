@@ -24,7 +24,7 @@ const SAMPLE_COUNT: usize = 100;
 pub(crate) async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     let LoadTarget::Own(own) = options.place else { return Err(BenchError::NeedsOwnNodes { job: options.job.name() }) };
     show(Stage::step(format!("starting {} nodes in this process", own.node_count)));
-    let interval = snapshot_interval(options.span);
+    let interval = snapshot_interval(options.snapshot_interval);
     let cluster = InProcessCluster::start(own, &format!("snapshot_interval = \"{}ms\"\n{LIMITS}", interval.as_millis())).await?;
     let identifier = Identifier { api: cluster.api()?, user_id: segment::user_id, batch_count: options.batch_count };
     let (all, half) = (options.user_count, options.user_count / 2);
