@@ -52,7 +52,7 @@ impl Ledger {
             expected.index_merge_target(id, user.kept_ids().cloned());
         }
         expected.expiry = DueIndex::default();
-        expected.expiry.follow(Some(self.users.dues()));
+        expected.expiry.apply(self.users.all_due_entries());
         ensure(expected.counts == self.counts, || {
             format!("stored counts are {:?}, but the users add up to {:?}", self.counts, expected.counts)
         })?;

@@ -126,12 +126,14 @@ impl Ledger {
 
     /// Unpacks the user if cold. Commands operate only on hot users.
     pub(super) fn load(&mut self, id: &UserId) {
-        self.expiry.follow(self.users.load(id, self.settings.window_carry));
+        if let Some(due_changes) = self.users.load(id, self.settings.window_carry) {
+            self.expiry.apply(due_changes);
+        }
     }
 
     /// Packs a batch of idle users into cold storage.
     pub(super) fn pack(&mut self) {
-        self.expiry.follow(Some(self.users.pack()));
+        self.expiry.apply(self.users.pack());
     }
 
     /// Runs the user's timed work, calls `change`, makes all possible offers and updates the indexes. Returns `None` if
@@ -201,7 +203,7 @@ impl Ledger {
     }
 
     pub(super) fn update_indexes(&mut self, id: &UserId, before: UserTotals, after: UserTotals) {
-        self.expiry.change(id, before.due, after.due);
+        self.expiry.reschedule(id, before.due, after.due);
         if before.visited_change != after.visited_change {
             if let Some(change) = before.visited_change {
                 self.connected.remove(&(change, id.clone()));

@@ -34,7 +34,7 @@ impl Ledger {
     /// Loads and returns the next batch of due users, most overdue first.
     fn load_due(&mut self) -> Vec<UserId> {
         loop {
-            let due = self.expiry.due(self.now, ADVANCE_USERS_MAX);
+            let due = self.expiry.due_users(self.now, ADVANCE_USERS_MAX);
             // The index has only the earliest user of each cold chunk. Loading that user adds the chunk's next one.
             let cold: Vec<&UserId> = due.iter().filter(|id| self.users.hot(id).is_none()).collect();
             if cold.is_empty() {
@@ -95,7 +95,7 @@ impl Ledger {
         let immediate = (self.users.needs_packing() || self.is_clearing_removed_campaigns()).then_some(self.now);
         let outcomes = self.outcomes.next_due(&self.settings, self.now, self.campaigns.exist_since());
         let cleanup = self.cleanup.as_ref().map(|cleanup| cleanup.next_at);
-        [self.expiry.next(), self.campaigns.next_due(self.now), cleanup, immediate, outcomes, self.erased_sign_outs.next_due()]
+        [self.expiry.next_due(), self.campaigns.next_due(self.now), cleanup, immediate, outcomes, self.erased_sign_outs.next_due()]
             .into_iter()
             .flatten()
             .min()

@@ -255,7 +255,9 @@ impl Ledger {
         let capacity = self.targeting_capacity();
         let reply = self.with_any_user(id, effects, |user, context| write(user, context, capacity));
         // An import creates users faster than `Advance` packs them.
-        self.expiry.follow(self.users.pack_user(id));
+        if let Some(due_changes) = self.users.pack_user(id) {
+            self.expiry.apply(due_changes);
+        }
         reply
     }
 }

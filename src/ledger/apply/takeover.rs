@@ -102,6 +102,6 @@ impl Ledger {
             user.due = user.due.filter(|due| *due <= now).or_else(|| user.next_due(now, settings));
         });
         self.expiry = DueIndex::default();
-        self.expiry.follow(Some(self.users.dues()));
+        self.expiry.apply(self.users.all_due_entries());
     }
 }

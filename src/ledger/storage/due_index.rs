@@ -1,52 +1,68 @@
-//! The index that schedules the timed work of all users.
+//! Finds the users whose timed work is due, such as an expiry or the end of a lease, without visiting all users.
+//!
+//! Each hot user with timed work has one entry. Cold users are packed in chunks, and a chunk has an entry only for the
+//! user who is due first, which saves memory. Packing or loading a user can therefore change the entries of other
+//! users. The store returns those changes as [`DueChanges`], and the ledger applies them to the index.
 
 use std::collections::BTreeSet;
 
 use crate::ledger::model::time::NEVER;
 use crate::ledger::model::{LedgerTime, UserId};
 
-/// An index of users by next due time. It contains hot users, and the earliest user of each cold chunk.
+/// A user, and the time of their next timed work. The time comes first, so that entries sort by it.
+pub(crate) type DueEntry = (LedgerTime, UserId);
+
+/// Users in the order of their next timed work. Work that is due at [`NEVER`] has no entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct DueIndex {
-    due: BTreeSet<(LedgerTime, UserId)>,
+    entries: BTreeSet<DueEntry>,
 }
 
-/// Changes to the [`DueIndex`] index caused by packing or loading cold users.
+/// Changes to a [`DueIndex`] that result from packing or loading users.
 #[derive(Debug, Default)]
-pub(crate) struct Dues {
-    pub over: Vec<(LedgerTime, UserId)>,
+pub(crate) struct DueChanges {
+    /// Entries to remove. They may already be absent.
+    pub removed: Vec<DueEntry>,
     /// Entries to add. They may already be present.
-    pub new: Vec<(LedgerTime, UserId)>,
+    pub added: Vec<DueEntry>,
 }
 
 impl DueIndex {
-    pub fn follow(&mut self, dues: Option<Dues>) {
-        let Some(Dues { over, new }) = dues else { return };
-        for due in &over {
-            self.due.remove(due);
+    /// Applies the removals, and then the additions. An entry that is in both lists therefore stays in the index.
+    pub fn apply(&mut self, changes: DueChanges) {
+        for entry in &changes.removed {
+            self.entries.remove(entry);
         }
-        self.due.extend(new.into_iter().filter(|(at, _)| *at < NEVER));
+        for (at, user) in changes.added {
+            if at < NEVER {
+                self.entries.insert((at, user));
+            }
+        }
     }
 
-    /// Moves a user's entry from `before` to `after`.
-    pub fn change(&mut self, user: &UserId, before: Option<LedgerTime>, after: Option<LedgerTime>) {
+    /// Moves a user's entry from `before` to `after`. `None` means that the user has no timed work.
+    pub fn reschedule(&mut self, user: &UserId, before: Option<LedgerTime>, after: Option<LedgerTime>) {
         if before == after {
             return;
         }
         if let Some(before) = before {
-            self.due.remove(&(before, user.clone()));
+            self.entries.remove(&(before, user.clone()));
         }
-        if let Some(after) = after.filter(|after| *after < NEVER) {
-            self.due.insert((after, user.clone()));
+        if let Some(after) = after
+            && after < NEVER
+        {
+            self.entries.insert((after, user.clone()));
         }
     }
 
-    pub fn next(&self) -> Option<LedgerTime> {
-        self.due.first().map(|(at, _)| *at)
+    /// Returns the earliest time at which a user is due.
+    pub fn next_due(&self) -> Option<LedgerTime> {
+        self.entries.first().map(|(at, _)| *at)
     }
 
     /// Returns up to `limit` users that are due at `at`, most overdue first.
-    pub fn due(&self, at: LedgerTime, limit: usize) -> Vec<UserId> {
-        self.due.iter().take_while(|(due, _)| *due <= at).take(limit).map(|(_, user)| user.clone()).collect()
+    pub fn due_users(&self, at: LedgerTime, limit: usize) -> Vec<UserId> {
+        let due_entries = self.entries.iter().take_while(|(due_at, _)| *due_at <= at);
+        due_entries.take(limit).map(|(_, user)| user.clone()).collect()
     }
 }

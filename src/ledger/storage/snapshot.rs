@@ -504,8 +504,8 @@ impl Restore {
         }
         self.users_left -= 1;
         if self.users_left == 0 || self.idle_users.len() == IDLE_USERS_MAX {
-            let dues = self.ledger.users.insert_cold(std::mem::take(&mut self.idle_users));
-            self.ledger.expiry.follow(Some(dues));
+            let due_changes = self.ledger.users.insert_cold(std::mem::take(&mut self.idle_users));
+            self.ledger.expiry.apply(due_changes);
         }
     }
 

@@ -12,7 +12,7 @@ use std::ops::Bound;
 use std::sync::Arc;
 
 use super::cold_users::{ColdUser, ColdUsers, first_due, split};
-use super::due_index::Dues;
+use super::due_index::DueChanges;
 use crate::ledger::model::{Millis, UserId};
 use crate::ledger::user::User;
 
@@ -96,7 +96,7 @@ impl Store {
     }
 
     /// Makes a cold user hot. Returns the changes for the expiry index, or `None` if the user was not cold.
-    pub fn load(&mut self, id: &UserId, carry: Millis) -> Option<Dues> {
+    pub fn load(&mut self, id: &UserId, carry: Millis) -> Option<DueChanges> {
         let bucket = &mut self.buckets[bucket_of(id)];
         if bucket.cold.is_empty() || bucket.hot.contains_key(id) {
             return None;
@@ -112,7 +112,7 @@ impl Store {
             bucket.cold.remove(index);
         }
         bucket.hot.insert(id.clone(), Arc::new(cold_user.load(carry)));
-        Some(Dues { over: Vec::new(), new: next.into_iter().chain(cold_user.due_entry()).collect() })
+        Some(DueChanges { removed: Vec::new(), added: next.into_iter().chain(cold_user.due_entry()).collect() })
     }
 
     /// Looks up a hot user for modification.
@@ -163,8 +163,9 @@ impl Store {
     ///
     /// The limit prevents a stall when a campaign ends for many users at the same time. Visiting buckets in turn also
     /// lets candidates accumulate, so that existing chunks are repacked less often.
-    pub(crate) fn pack(&mut self) -> Dues {
-        let (mut dues, mut packed_count) = (Dues::default(), 0);
+    pub(crate) fn pack(&mut self) -> DueChanges {
+        let mut due_changes = DueChanges::default();
+        let mut packed_count = 0;
         for turn in 0..BUCKETS {
             self.next = (self.next + 1) % BUCKETS;
             let bucket = &mut self.buckets[self.next];
@@ -179,17 +180,17 @@ impl Store {
             if bucket.needs_packing() {
                 self.packable -= bucket.packable;
                 packed_count += bucket.packable + bucket.cold_count();
-                Arc::make_mut(bucket).pack(&mut dues);
+                Arc::make_mut(bucket).pack(&mut due_changes);
             }
             if packed_count >= PACKED_MIN || !self.needs_packing() {
                 break;
             }
         }
-        dues
+        due_changes
     }
 
     /// Packs one user immediately, if it is idle. The caller must have marked it with [`Store::mark_packable`].
-    pub(crate) fn pack_user(&mut self, id: &UserId) -> Option<Dues> {
+    pub(crate) fn pack_user(&mut self, id: &UserId) -> Option<DueChanges> {
         let bucket = &mut self.buckets[bucket_of(id)];
         bucket.hot.get(id).filter(|user| user.is_packable())?;
         let bucket = Arc::make_mut(bucket);
@@ -204,18 +205,18 @@ impl Store {
     }
 
     /// Adds new users without ever making them hot. This is fastest if they are in the order of [`Store::iter`].
-    pub(crate) fn insert_cold(&mut self, cold_users: Vec<ColdUser>) -> Dues {
+    pub(crate) fn insert_cold(&mut self, cold_users: Vec<ColdUser>) -> DueChanges {
         self.count += cold_users.len();
         let mut by_bucket = BTreeMap::<usize, Vec<ColdUser>>::new();
         for cold_user in cold_users {
             by_bucket.entry(bucket_of(&cold_user.id)).or_default().push(cold_user);
         }
-        let mut dues = Dues::default();
+        let mut due_changes = DueChanges::default();
         for (index, mut new) in by_bucket {
             new.sort_unstable_by(|one, other| one.id.cmp(&other.id));
-            Arc::make_mut(&mut self.buckets[index]).merge_cold(new, &mut dues);
+            Arc::make_mut(&mut self.buckets[index]).merge_cold(new, &mut due_changes);
         }
-        dues
+        due_changes
     }
 
     /// Applies `change` to every user, hot or cold.
@@ -262,10 +263,10 @@ impl Store {
     }
 
     /// Returns all entries that the expiry index should contain.
-    pub(crate) fn dues(&self) -> Dues {
+    pub(crate) fn all_due_entries(&self) -> DueChanges {
         let hot = self.iter_hot().filter_map(|(id, user)| Some((user.due?, id.clone())));
         let cold = self.buckets.iter().flat_map(|bucket| &bucket.cold).filter_map(ColdUsers::first_due);
-        Dues { over: Vec::new(), new: hot.chain(cold).collect() }
+        DueChanges { removed: Vec::new(), added: hot.chain(cold).collect() }
     }
 }
 
@@ -302,34 +303,34 @@ impl Bucket {
     }
 
     /// Adds a user to the tail of its chunk, or else compresses that chunk again.
-    fn insert_cold(&mut self, cold_user: ColdUser) -> Dues {
-        let mut dues = Dues { over: cold_user.due_entry().into_iter().collect(), new: Vec::new() };
+    fn insert_cold(&mut self, cold_user: ColdUser) -> DueChanges {
+        let mut due_changes = DueChanges { removed: cold_user.due_entry().into_iter().collect(), added: Vec::new() };
         let index = self.chunks_up_to(&cold_user.id).saturating_sub(1);
         if let Some(chunk) = self.cold.get_mut(index).filter(|chunk| chunk.can_append(cold_user.due)) {
             chunk.append(&cold_user);
-            return dues;
+            return due_changes;
         }
         let mut later = self.cold.split_off(index).into_iter();
         let mut loose: Vec<ColdUser> = later.next().map_or_else(Vec::new, |chunk| chunk.iter().collect());
-        dues.over.extend(first_due(&loose));
+        due_changes.removed.extend(first_due(&loose));
         loose.push(cold_user);
-        self.close(&mut loose, &mut dues);
+        self.close(&mut loose, &mut due_changes);
         self.cold.extend(later);
         self.cold.shrink_to_fit();
-        dues
+        due_changes
     }
 
     /// Packs all idle users.
-    fn pack(&mut self, dues: &mut Dues) {
+    fn pack(&mut self, due_changes: &mut DueChanges) {
         self.packable = 0;
         let ids: Vec<_> = self.hot.iter().filter(|(_, user)| user.is_packable()).map(|(id, _)| id.clone()).collect();
         let cold = ids.iter().filter_map(|id| Some(ColdUser::of(id, Arc::unwrap_or_clone(self.hot.remove(id)?))));
         let new = cold.collect();
-        self.merge_cold(new, dues);
+        self.merge_cold(new, due_changes);
     }
 
     /// Adds users that are sorted by ID, and repacks the chunks that they sort into.
-    fn merge_cold(&mut self, new: Vec<ColdUser>, dues: &mut Dues) {
+    fn merge_cold(&mut self, new: Vec<ColdUser>, due_changes: &mut DueChanges) {
         let mut new = new.into_iter().peekable();
         let mut loose = Vec::new();
         let mut chunks = std::mem::take(&mut self.cold).into_iter().peekable();
@@ -337,27 +338,27 @@ impl Bucket {
             let end = chunks.peek().map(|next| &next.first);
             let before = loose.len();
             loose.extend(from_fn(|| new.next_if(|cold_user| end.is_none_or(|end| cold_user.id < *end))));
-            dues.over.extend(loose[before..].iter().filter_map(ColdUser::due_entry));
+            due_changes.removed.extend(loose[before..].iter().filter_map(ColdUser::due_entry));
             if loose.len() == before && !chunk.is_sparse() {
-                self.close(&mut loose, dues);
+                self.close(&mut loose, due_changes);
                 self.cold.push(chunk);
             } else {
                 let index = loose.len();
                 loose.extend(chunk.iter());
-                dues.over.extend(first_due(&loose[index..]));
+                due_changes.removed.extend(first_due(&loose[index..]));
             }
         }
         // Users are left over only if the bucket had no chunks.
-        dues.over.extend(new.clone().filter_map(|cold_user| cold_user.due_entry()));
+        due_changes.removed.extend(new.clone().filter_map(|cold_user| cold_user.due_entry()));
         loose.extend(new);
-        self.close(&mut loose, dues);
+        self.close(&mut loose, due_changes);
     }
 
     /// Drains `loose` into new chunks after the existing ones.
-    fn close(&mut self, loose: &mut Vec<ColdUser>, dues: &mut Dues) {
+    fn close(&mut self, loose: &mut Vec<ColdUser>, due_changes: &mut DueChanges) {
         loose.sort_unstable_by(|one, other| one.id.cmp(&other.id));
         for chunk in split(loose) {
-            dues.new.extend(first_due(chunk));
+            due_changes.added.extend(first_due(chunk));
             self.cold.push(ColdUsers::of(chunk));
         }
         loose.clear();

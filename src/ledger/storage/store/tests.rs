@@ -58,7 +58,7 @@ impl Shard {
         let mut shard = Shard { store: Store::default(), expiry: DueIndex::default() };
         for number in numbers {
             *shard.store.get_or_insert(&id(number)) = settled_user(number);
-            shard.expiry.change(&id(number), None, settled_user(number).due);
+            shard.expiry.reschedule(&id(number), None, settled_user(number).due);
             shard.mark_packable(number);
         }
         while shard.store.needs_packing() {
@@ -75,11 +75,13 @@ impl Shard {
     }
 
     fn pack(&mut self) {
-        self.expiry.follow(Some(self.store.pack()));
+        self.expiry.apply(self.store.pack());
     }
 
     fn load(&mut self, number: u64) -> Option<&mut User> {
-        self.expiry.follow(self.store.load(&id(number), CARRY));
+        if let Some(due_changes) = self.store.load(&id(number), CARRY) {
+            self.expiry.apply(due_changes);
+        }
         self.store.get_mut(&id(number))
     }
 
@@ -94,10 +96,10 @@ impl Shard {
             assert_eq!(*stored.user(CARRY), settled_user(*number));
         }
         let mut expected = DueIndex::default();
-        expected.follow(Some(self.store.dues()));
+        expected.apply(self.store.all_due_entries());
         assert!(expected == self.expiry, "the expiry index matches the store");
         let first = numbers.iter().filter_map(|number| Some((settled_user(*number).due?, id(*number)))).min();
-        assert_eq!(self.expiry.due(LedgerTime(u64::MAX), 1).first(), first.map(|(_, id)| id).as_ref());
+        assert_eq!(self.expiry.due_users(LedgerTime(u64::MAX), 1).first(), first.map(|(_, id)| id).as_ref());
     }
 
     fn cold_count(&self) -> usize {
@@ -116,7 +118,7 @@ fn hot_and_cold_users_are_found_in_order() {
         assert_eq!(shard.load(number), Some(&mut settled_user(number)));
         match number % 3 {
             0 => {
-                shard.expiry.change(&id(number), settled_user(number).due, None);
+                shard.expiry.reschedule(&id(number), settled_user(number).due, None);
                 shard.store.remove(&id(number));
                 numbers.remove(&number);
             }
@@ -127,7 +129,7 @@ fn hot_and_cold_users_are_found_in_order() {
     for &number in all.iter().skip(1_200) {
         assert_eq!(shard.load(number), None);
         *shard.store.get_or_insert(&id(number)) = settled_user(number);
-        shard.expiry.change(&id(number), None, settled_user(number).due);
+        shard.expiry.reschedule(&id(number), None, settled_user(number).due);
         shard.mark_packable(number);
         numbers.insert(number);
     }
@@ -145,10 +147,12 @@ fn imported_users_are_appended_to_their_chunks() {
     for &number in numbers.iter().rev().chain(numbers.iter().step_by(3)) {
         if shard.load(number).is_none() {
             *shard.store.get_or_insert(&id(number)) = settled_user(number);
-            shard.expiry.change(&id(number), None, settled_user(number).due);
+            shard.expiry.reschedule(&id(number), None, settled_user(number).due);
         }
         shard.store.mark_packable(&id(number));
-        shard.expiry.follow(shard.store.pack_user(&id(number)));
+        if let Some(due_changes) = shard.store.pack_user(&id(number)) {
+            shard.expiry.apply(due_changes);
+        }
     }
     assert_eq!(shard.cold_count(), numbers.len());
     shard.check(&numbers);
