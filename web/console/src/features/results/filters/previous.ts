@@ -1,26 +1,67 @@
-// Finds the period that a date range is compared with.
+// Finds the period that a date range is compared with. All dates are in UTC.
 
 import { DAY_MS } from "./dates";
 import type { Selection } from "./filter";
 
 const HOUR_MS = 3_600_000;
 
-/** Counts the months since the year 0, or returns null if no month starts at `ms`. */
-function monthStartingAt(ms: number): number | null {
-  const date = new Date(ms);
-  return date.getUTCDate() === 1 ? 12 * date.getUTCFullYear() + date.getUTCMonth() : null;
+/** A period in milliseconds since the Unix epoch. It includes `from` and excludes `to`. */
+interface Period {
+	from: number;
+	to: number;
 }
 
 /**
- * Returns as many days or calendar months before the range. If the range is not over, the result is shortened to the
- * time that has passed, so that counts can be compared. Without a start, there is no previous period.
+ * Returns the period of the same length that precedes the selected range. A range without a start, or with a start in
+ * the future, has no previous period.
+ *
+ * If the range is not over, the previous period is shortened to the time that has passed, so that counts can be
+ * compared. For example, on 10 March "this month" is compared with 1 to 10 February.
  */
-export function previousPeriod({ from, to }: Selection, now: number): { from: number; to: number } | null {
-  if (from === undefined || from > now) return null;
-  const end = to ?? (Math.floor(now / DAY_MS) + 1) * DAY_MS;
-  const [first, next] = [monthStartingAt(from), monthStartingAt(end)];
-  const start = first === null || next === null ? from - (end - from) : Date.UTC(2000, 2 * first - next - 12 * 2000);
-  // Rounding keeps the request the same for an hour.
-  const elapsedMs = (Math.floor(now / HOUR_MS) + 1) * HOUR_MS - from;
-  return { from: start, to: now < end ? Math.min(from, start + elapsedMs) : from };
+export function previousPeriod(
+	{ from, to }: Selection,
+	now: number,
+): Period | null {
+	if (from === undefined || from > now) return null;
+	const endOfToday = nextMultiple(now, DAY_MS);
+	const range = { from, to: to ?? endOfToday };
+	const previousFrom = previousStart(range);
+
+	const isOver = now >= range.to;
+	if (isOver) return { from: previousFrom, to: range.from };
+
+	// Rounding keeps the request the same for an hour.
+	const elapsedMs = nextMultiple(now, HOUR_MS) - range.from;
+	// A previous month can be shorter than the elapsed time, and must not overlap the range.
+	return {
+		from: previousFrom,
+		to: Math.min(previousFrom + elapsedMs, range.from),
+	};
+}
+
+/** Returns the start of the previous period. Months differ in length, so whole months are counted as months. */
+function previousStart(range: Period): number {
+	const start = new Date(range.from);
+	const end = new Date(range.to);
+	const isWholeMonths = start.getUTCDate() === 1 && end.getUTCDate() === 1;
+	if (!isWholeMonths) {
+		const lengthMs = range.to - range.from;
+		return range.from - lengthMs;
+	}
+	const monthCount =
+		12 * (end.getUTCFullYear() - start.getUTCFullYear()) +
+		end.getUTCMonth() -
+		start.getUTCMonth();
+	return startOfMonth(start.getUTCFullYear(), start.getUTCMonth() - monthCount);
+}
+
+/** Returns the first millisecond of a month. January is 0, and a negative month is in an earlier year. */
+function startOfMonth(year: number, month: number): number {
+	// `Date.UTC` would read the years 0 to 99 as 1900 to 1999.
+	return new Date(0).setUTCFullYear(year, month, 1);
+}
+
+/** Returns the first multiple of `stepMs` after `ms`. */
+function nextMultiple(ms: number, stepMs: number): number {
+	return (Math.floor(ms / stepMs) + 1) * stepMs;
 }
