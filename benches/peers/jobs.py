@@ -90,4 +90,8 @@ def figures(job, command):
     if job.job == "recover":
         told["repeats"] = told["offered_again_after_confirm"] + told["offered_again_before_confirm"]
         told.setdefault("not_confirmed", 0)
-    return {"figures": told, "errors": found.get("errors", {}), "broken": found.get("broken", [])}
+    run = {"figures": told, "errors": found.get("errors", {}), "broken": found.get("broken", [])}
+    main = job.figures[0][0]
+    if told.get(main) is None:
+        run["failed"] = f"the run did not report {main}"
+    return run

@@ -1,5 +1,9 @@
-"""Tables of what was measured: medians over the rounds, the range of the main figure, and its ratio to engage's."""
+"""Tables of the results: medians over the rounds, the range of the main figure, and its ratio to engage's.
 
+Every run counts. A run that fails has the worst possible value for each figure: 0 for a rate, and `inf` for the others.
+"""
+
+import math
 import statistics
 
 import calm
@@ -15,42 +19,50 @@ def number(value):
 
 
 def of(name, runs):
-    """The runs of a job on a server; those that others disturbed only if there are no others."""
-    mine = [run for run in runs if (run["job"], run["server"]) == name and "figures" in run]
-    return [run for run in mine if run.get("others", 0) <= calm.OTHERS_MAX] or mine
+    """Returns all runs of a job on a server."""
+    return [run for run in runs if (run["job"], run["server"]) == name]
 
 
-def is_disturbed(runs):
-    return any(run.get("others", 0) > calm.OTHERS_MAX for run in runs)
+def failure(run):
+    """Returns the reason why a run failed, or an empty string. A run that violates a guarantee has failed too."""
+    return run.get("failed") or "; ".join(run["broken"])
+
+
+def is_disturbed(run):
+    return run.get("others", 0) > calm.OTHERS_MAX
+
+
+def values(runs, key):
+    """Returns a figure's value in every run. A run that failed or lacks the figure has the worst value."""
+    worst = 0 if key.endswith("_per_second") else math.inf
+    return [worst if failure(run) or run["figures"].get(key) is None else run["figures"][key] for run in runs]
 
 
 def median(runs, key):
-    values = [run["figures"][key] for run in runs if run["figures"].get(key) is not None]
-    return statistics.median(values) if values else None
+    """Returns None for a figure that no run reports, because some figures apply only to some servers."""
+    is_reported = any(run.get("figures", {}).get(key) is not None for run in runs)
+    return statistics.median(values(runs, key)) if is_reported else None
 
 
 def rows(name, job, runs, labels):
     """A row for each server of a job."""
     main = job.figures[0][0]
-    first = of((name, "engage"), runs)
+    engage = median(of((name, "engage"), runs), main)
     for server in job.who:
         mine = of((name, server), runs)
-        failed = [run["failed"] for run in runs if (run["job"], run["server"]) == (name, server) and "failed" in run]
-        if not mine and not failed:
-            continue
-        label = labels[server] + (f" ({mine[0]['users']:,} users)" if mine and mine[0]["users"] != job.users else "")
         if not mine:
-            yield [label, f"none: {failed[0]}", *[""] * (len(job.figures) + 1)]
             continue
-        values = [run["figures"][main] for run in mine if run["figures"].get(main) is not None]
-        # A figure that others disturbed is held beside none, and none beside it.
-        is_calm = first and values and not is_disturbed(first) and not is_disturbed(mine)
-        ratio = f"{median(mine, main) / median(first, main):.2f}" if is_calm and median(first, main) else ""
-        spread = f" ({number(min(values))}–{number(max(values))})" if len(values) > 1 else ""
-        if is_disturbed(mine):
-            label += " (disturbed)"
-        note = f"; {len(failed)} of {len(failed) + len(mine)} runs failed" if failed else ""
-        yield [label, number(median(mine, main)) + spread + note, ratio, str(len(mine)), *(number(median(mine, key)) for key, _ in job.figures[1:])]
+        label = labels[server] + (f" ({mine[0]['users']:,} users)" if mine[0]["users"] != job.users else "")
+        results = values(mine, main)
+        middle = statistics.median(results)
+        spread = f" ({number(min(results))}–{number(max(results))})" if len(results) > 1 else ""
+        ratio = f"{middle / engage:.2f}" if engage and math.isfinite(engage) else ""
+        counts = str(len(mine))
+        if disturbed := sum(map(is_disturbed, mine)):
+            counts += f", {disturbed} disturbed"
+        if failures := [failure(run) for run in mine if failure(run)]:
+            counts += f", {len(failures)} failed: {' '.join(failures[0].split())}"
+        yield [label, number(middle) + spread, ratio, counts, *(number(median(mine, key)) for key, _ in job.figures[1:])]
 
 
 def markdown(jobs, runs, labels):

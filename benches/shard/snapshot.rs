@@ -89,7 +89,8 @@ async fn fill(shards: &Arc<Shards>) {
                 if number >= USERS {
                     return;
                 }
-                publish(&shards, Command::Publish { user: super::user(number), engagement: survey.clone() }).await;
+                let is_applied = publish(&shards, Command::Publish { user: super::user(number), engagement: survey.clone() }).await;
+                assert!(is_applied, "the publish for user {number} failed");
             }
         })
     });
@@ -107,10 +108,11 @@ async fn publish(shards: &Shards, command: Command) -> bool {
     receiver.await.unwrap_or(false)
 }
 
-/// Command latencies in µs.
+/// Command latencies in µs, including those of failed commands.
 #[derive(Clone, Default)]
 struct Latencies {
     all: Arc<Mutex<Vec<u64>>>,
+    failed_count: Arc<AtomicU64>,
     is_over: Arc<AtomicBool>,
 }
 
@@ -121,7 +123,14 @@ impl Latencies {
         all.sort_unstable();
         let at = |permille: usize| all.get(all.len() * permille / 1_000).copied().unwrap_or(0);
         let max = all.last().copied().unwrap_or(0);
-        println!("  while {phase}: {} commands, µs: median {}, 99 % {}, 99.9 % {}, max {max}", all.len(), at(500), at(990), at(999));
+        let failed_count = self.failed_count.swap(0, Ordering::Relaxed);
+        println!(
+            "  while {phase}: {} commands, {failed_count} failed, µs: median {}, 99 % {}, 99.9 % {}, max {max}",
+            all.len(),
+            at(500),
+            at(990),
+            at(999)
+        );
     }
 }
 
@@ -134,7 +143,10 @@ async fn probe(shards: Arc<Shards>, latencies: Latencies) {
         }
         let user = super::user(number.wrapping_mul(7_919) % USERS);
         let started = clock::monotonic();
-        publish(&shards, Command::Publish { user, engagement: survey.clone() }).await;
+        let is_applied = publish(&shards, Command::Publish { user, engagement: survey.clone() }).await;
+        if !is_applied {
+            latencies.failed_count.fetch_add(1, Ordering::Relaxed);
+        }
         let elapsed = clock::monotonic().saturating_duration_since(started);
         latencies.all.lock().expect("the lock is not poisoned").push(u64::try_from(elapsed.as_micros()).unwrap_or(u64::MAX));
         tokio::time::sleep(Duration::from_micros(200)).await;

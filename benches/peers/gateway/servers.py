@@ -6,7 +6,6 @@ import pwd
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 import time
 from collections.abc import Callable
@@ -30,6 +29,10 @@ POSTGRES_OPTIONS = (
     "--enable_hashjoin=off",
     "--enable_mergejoin=off",
 )
+
+
+class RunError(Exception):
+    """A server or the load generator failed."""
 
 
 class Processes(contextlib.ExitStack):
@@ -58,7 +61,7 @@ class Processes(contextlib.ExitStack):
         return process
 
     def run(self, *command: object, **options: Any) -> str:
-        """Returns the output of a command, or exits if the command fails."""
+        """Returns the output of a command, or raises RunError if the command fails."""
         process = self.start(*command, stdout=subprocess.PIPE, **options)
         output, _ = process.communicate()
         self.started.remove(process)
@@ -74,7 +77,7 @@ class Processes(contextlib.ExitStack):
             time.sleep(0.1)
 
     def fail(self, message: str) -> None:
-        sys.exit(f"{self.log.read_text()[-2000:]}\n{message}")
+        raise RunError(f"{message}\n{self.log.read_text()[-2000:]}")
 
     def list_pids(self) -> list[int]:
         """Returns the servers and their long-lived children. A child that exits adds its CPU time to its parent's."""
@@ -118,7 +121,7 @@ def start_postgres(processes: Processes, primary: int, standbys: list[int]) -> N
         try:
             return processes.run(PROGRAMS / program, *arguments, **options)
         except PermissionError as error:
-            sys.exit(f"{error}; hint: as root, use a checkout that the user `nobody` can read")
+            raise RunError(f"{error}; hint: as root, use a checkout that the user `nobody` can read") from error
 
     def start(port: int) -> None:
         # On SIGQUIT, the server stops its children and frees its shared memory, without a checkpoint.
