@@ -5,6 +5,7 @@ import { after, before, test } from "node:test";
 import { openBrowser } from "./lib/browser.mjs";
 import { button, checkPage, expectText, field, openConsole, putCampaign, region } from "./lib/console.mjs";
 import { startNode } from "./lib/node.mjs";
+import { DEADLINE_MS } from "./lib/wait.mjs";
 
 const TOUR = { kind: "tour", stops: [{ title: "Welcome" }] };
 
@@ -73,6 +74,8 @@ test("a user who is listed by address and by ID gets the later date, and their p
 
 test("a long list shows its progress, and each warning once", async (t) => {
   const page = await openCampaign(t, "long");
+  // A debug build on a busy machine is slow with this many users.
+  page.setDefaultTimeout(6 * DEADLINE_MS);
   await putCampaign(node.api, "follow-up", TOUR, {
     audience: { match: { $campaign: { id: "long", match: { state: "completed" } } } },
   });
@@ -83,7 +86,7 @@ test("a long list shows its progress, and each warning once", async (t) => {
   });
   await field(dialog, "Let follow-ups select these users").check();
   await button(dialog, "Mark 10,001 users").click();
-  await expectText(dialog, "Marked 10,001 of 10,001 users.");
+  await dialog.getByText("Marked 10,001 of 10,001 users.").waitFor();
   assert.equal(await dialog.getByText("follow-up").count(), 1);
   await checkPage(page, "finished-result");
 });
@@ -123,6 +126,19 @@ test("an earlier date replaces a later one only on request", async (t) => {
     await expectText(dialog, result);
     await button(dialog, "Close").click();
   }
+});
+
+test("a failed reading and a failed dry run can be repeated", async (t) => {
+  const page = await openCampaign(t, "repeated");
+  await page.route("**/lists/read?*", (route) => route.fulfill({ status: 502 }), { times: 1 });
+  await page.route("**/finished?*", (route) => route.fulfill({ status: 503 }), { times: 1 });
+  const dialog = await chooseFile(page, "ann");
+  for (const status of [502, 503]) {
+    await expectText(dialog.getByRole("alert"), `HTTP ${status}`);
+    await button(dialog, "Check again").click();
+  }
+  assert.deepEqual(await submit(page, "Mark 1 user"), ["ann"]);
+  await expectText(dialog, "Marked 1 of 1 user.");
 });
 
 test("the review mentions the marks, and a copy says that it lacks them", async (t) => {

@@ -1,10 +1,14 @@
 // Lists of users in Add users and Share: the check against known users, and the lookup by email address.
 
 import assert from "node:assert/strict";
+import { mkdtemp, rm, utimes, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { openBrowser } from "./lib/browser.mjs";
 import { button, checkPage, download, expectText, field, openConsole, putCampaign } from "./lib/console.mjs";
 import { startNode } from "./lib/node.mjs";
+import { DEADLINE_MS } from "./lib/wait.mjs";
 
 const SURVEY = { kind: "survey", questions: [{ id: "nps", type: "rating", score: "nps", title: "Recommend us?" }] };
 const EMAILS = { ann: "ann@example.com", bob: "Bob@Example.com", eve: "team@example.com", max: "team@example.com" };
@@ -97,12 +101,14 @@ test("unknown users and a failed check do not block a list", async (t) => {
 
 test("a lookup has a limit, and can be stopped", async (t) => {
   const { page, dialog } = await openDialog(t, "large", "Add users");
+  // A debug build on a busy machine is slow with this many users.
+  page.setDefaultTimeout(6 * DEADLINE_MS);
   const addresses = Array.from({ length: 100_000 }, (_, index) => `${index}@example.com`);
   const upload = (lines) =>
     field(dialog, "File").setInputFiles({ name: "a.csv", mimeType: "text/csv", buffer: Buffer.from(lines.join("\n")) });
   await field(dialog, "Upload a file").check();
   await upload([EMAILS.ann, ...addresses]);
-  await expectText(dialog, "parts of up to 100,000 addresses");
+  await dialog.getByText("parts of up to 100,000 addresses").waitFor();
 
   await upload([...addresses.slice(1), EMAILS.ann]);
   await button(dialog, "Look up users by email").waitFor();
@@ -113,7 +119,7 @@ test("a lookup has a limit, and can be stopped", async (t) => {
   await checkPage(page, "list-progress");
   await Promise.all([page.waitForEvent("requestfailed"), button(dialog, "Stop").click()]);
   await button(dialog, "Look up users by email").click();
-  await expectText(dialog, "1 user found for 100,000 entries.");
+  await dialog.getByText("1 user found for 100,000 entries.", { exact: true }).waitFor();
 });
 
 test("an editor downloads links for a table of addresses", async (t) => {
@@ -149,6 +155,39 @@ test("a mailing waits for the encoding of its names", async (t) => {
   await field(dialog, "Encoding").selectOption('"Łucja" (Central European)');
   const { text } = await download(page, () => button(dialog, "Download 1 link").click());
   assert.match(text, /ann;Łucja;/);
+});
+
+test("a wrong encoding names the line that it cannot decode", async (t) => {
+  const { dialog } = await openDialog(t, "mixed", "Share");
+  await field(dialog, "Upload a file").check();
+  const buffer = Buffer.from("user_id;name\nann;\xa3ucja\nbob;Ren\xe9\n", "latin1");
+  await field(dialog, "File").setInputFiles({ name: "a.csv", mimeType: "text/csv", buffer });
+  await field(dialog, "Encoding").selectOption("shift_jis");
+  await expectText(dialog, "Line 3 is not Shift_JIS");
+  await field(dialog, "Encoding").selectOption("windows-1250");
+  await button(dialog, "Download 2 links").click({ trial: true });
+});
+
+test("a file that was saved again must be chosen again", async (t) => {
+  const folder = await mkdtemp(join(tmpdir(), "engage-list-"));
+  t.after(() => rm(folder, { recursive: true }));
+  const path = join(folder, "users.csv");
+  await writeFile(path, "user_id\nzo\xeb\n", "latin1");
+  // The browser notices a change by the file's time.
+  await utimes(path, 1000, 1000);
+  const { page, dialog } = await openDialog(t, "saved", "Add users");
+  async function choose() {
+    const [chooser] = await Promise.all([page.waitForEvent("filechooser"), field(dialog, "File").click()]);
+    await chooser.setFiles(path);
+  }
+  await field(dialog, "Upload a file").check();
+  await choose();
+  await field(dialog, "Encoding").waitFor();
+  await writeFile(path, "user_id\nann\nbob\n");
+  await field(dialog, "Encoding").selectOption("windows-1252");
+  await expectText(dialog.getByRole("alert"), "The file has changed");
+  await choose();
+  await expectText(dialog, "2 of 2 users are known.");
 });
 
 test("an editor who may not create links is shown the setting", async (t) => {

@@ -1,6 +1,6 @@
 // Labelled form controls. They use the browser's own inputs, which work with every keyboard and screen reader.
 
-import { type ComponentProps, createContext, type ReactNode, useContext, useId } from "react";
+import { type ComponentProps, createContext, type MouseEvent, type ReactNode, useContext, useId } from "react";
 
 /** A mistake in a form. An error blocks saving, and a warning does not. */
 export interface Problem {
@@ -91,6 +91,28 @@ export function TextArea({
   return (
     <Field {...{ label, hideLabel, hint, path }}>
       {(control) => <textarea rows={2} onChange={(event) => onChange(event.target.value)} {...control} {...input} />}
+    </Field>
+  );
+}
+
+export function FileField(props: FieldProps & { accept?: string; onChange: (file?: File) => void }): ReactNode {
+  const { accept, onChange, ...field } = props;
+  // Otherwise the browser reports no change if a corrected file is chosen under the same name.
+  function clear(event: MouseEvent<HTMLInputElement>): void {
+    event.currentTarget.value = "";
+    onChange();
+  }
+  return (
+    <Field {...field}>
+      {(control) => (
+        <input
+          type="file"
+          accept={accept}
+          onClick={clear}
+          onChange={(event) => onChange(event.target.files?.[0])}
+          {...control}
+        />
+      )}
     </Field>
   );
 }

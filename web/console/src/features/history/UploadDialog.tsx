@@ -5,7 +5,7 @@ import { useNavigate } from "react-router";
 import { campaignPath } from "@/lib/paths";
 import { TYPING_PAUSE_MS } from "@/lib/typing";
 import { Button } from "@/ui/Button";
-import { Field, TextField } from "@/ui/Field";
+import { FileField, TextField } from "@/ui/Field";
 import { ErrorNotice, Notice } from "@/ui/Notice";
 import { ApplyDialog } from "./ApplyDialog";
 import { readCampaignFile, toFileName } from "./campaignFile";
@@ -44,11 +44,12 @@ export function UploadDialog({ campaignId, onClose }: { campaignId?: string; onC
       onApplied={finish}
       onClose={onClose}
     >
-      <Field label="Campaign file" hint="A file from “Download as file”. It contains no user lists or responses.">
-        {(control) => (
-          <input type="file" accept=".json" onChange={(event) => selectFile(event.target.files?.[0])} {...control} />
-        )}
-      </Field>
+      <FileField
+        label="Campaign file"
+        hint="A file from “Download as file”. It contains no user lists or responses."
+        accept=".json"
+        onChange={selectFile}
+      />
       <ErrorNotice error={read.error} />
       {target && (
         <TextField

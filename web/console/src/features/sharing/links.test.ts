@@ -42,3 +42,9 @@ test("a looked-up list keeps each user's first address", () => {
     "\ufeffemail,survey_link,survey_token\r\nA@x,/s#t0,t0\r\nb@x,/s#t1,t1\r\n",
   );
 });
+
+test("a looked-up list gets no second column named email", () => {
+  const lookup = { entries: new Map([["ann", "a@x"]]), userByEntry: new Map(), unmatched: [] };
+  const file = toMailMerge(listOf(["user", "email"], [["a@x", "a@y"]]), new Map([["ann", "t0"]]), "/s", lookup);
+  expect(file).toBe("\ufeffuser,email,survey_link,survey_token\r\na@x,a@y,/s#t0,t0\r\n");
+});

@@ -37,9 +37,8 @@ export function toMailMerge(
 ): string {
   const rowsByEntry = new Map(list.users.map((entry, index) => [entry, list.rows[index] ?? []]));
   // The node calls the IDs of a list without a header `user`, but a mail tool needs to find the addresses.
-  const names = list.columns.map((name, index) =>
-    lookup && index === list.id_column && name === "user" ? "email" : name,
-  );
+  const needsEmail = lookup && list.columns[list.id_column] === "user" && !list.columns.includes("email");
+  const names = needsEmail ? list.columns.with(list.id_column, "email") : list.columns;
   // The list may be the file of an earlier mailing.
   const kept = [...names.entries()].filter(([, name]) => name !== LINK_COLUMN && name !== TOKEN_COLUMN);
   const table = [

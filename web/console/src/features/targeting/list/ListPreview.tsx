@@ -1,5 +1,5 @@
 import type { ReactNode } from "react";
-import { formatList, formatNumber, plural } from "@/lib/format";
+import { formatList, formatNumber, plural, shorten } from "@/lib/format";
 import { Notice } from "@/ui/Notice";
 import { Table } from "@/ui/Table";
 import type { UserList } from "./reader";
@@ -7,12 +7,14 @@ import { Statement } from "./Statement";
 
 const PREVIEW_ROWS = 4;
 const COLUMNS_MAX = 300;
+const CELL_CHARACTERS_MAX = 40;
 
-const shorten = (text = ""): string => (text.length > 40 ? `${text.slice(0, 40)}…` : text);
+const preview = (text = ""): string => shorten(text, CELL_CHARACTERS_MAX);
 
 /** Shows the first rows of a list, what the node has left out, and how many of the users it knows. */
 export function ListPreview({ list }: { list: UserList }): ReactNode {
   const { known, total, unknown } = list.known;
+  const examples = formatList(unknown.map((id) => `“${preview(id)}”`));
   return (
     <>
       {list.rows.length > 0 && (
@@ -21,9 +23,9 @@ export function ListPreview({ list }: { list: UserList }): ReactNode {
           rows={list.rows.slice(0, PREVIEW_ROWS)}
           rowKey={(_, index) => index}
           columns={list.columns.slice(0, COLUMNS_MAX).map((name, index) => ({
-            header: shorten(name),
+            header: preview(name),
             cell: (row: string[]) =>
-              index === list.id_column ? <strong>{shorten(row[index])}</strong> : shorten(row[index]),
+              index === list.id_column ? <strong>{preview(row[index])}</strong> : preview(row[index]),
           }))}
         />
       )}
@@ -37,8 +39,7 @@ export function ListPreview({ list }: { list: UserList }): ReactNode {
           <strong>
             {formatNumber(known)} of {plural(total, "user is", "users are")} known.
           </strong>
-          {known < total &&
-            ` The others have not connected yet, or have other IDs: ${formatList(unknown.map((id) => `“${shorten(id)}”`))}.`}
+          {known < total && ` The others, such as ${examples}, have not connected yet or have other IDs.`}
         </Notice>
       )}
     </>

@@ -15,32 +15,40 @@ const LABELS: Record<Topic, string> = {
 
 interface QuestionFieldsProps {
   answers: Answer[];
-  /** The open question, and those that the node has answered itself. */
-  questions: Question[];
+  /** The question that stops the node. It may have an answer that turned out wrong, such as an encoding. */
+  open?: Question;
+  /** The questions that the node has answered itself. */
+  assumptions: Question[];
   onAnswer: (answer: Answer) => void;
 }
 
 /** Shows every question about a list, so that each answer can be changed. */
-export function QuestionFields({ answers, questions, onAnswer }: QuestionFieldsProps): ReactNode {
+export function QuestionFields({ answers, open, assumptions, onAnswer }: QuestionFieldsProps): ReactNode {
   const answered = new Set(answers.map(({ question }) => nameOf(question)));
-  const others = questions.filter((question) => !answered.has(nameOf(question)));
+  const others = (open ? [open] : assumptions).filter((question) => !answered.has(nameOf(question)));
   const all = [
     ...answers,
     ...others.map((question) => ({ question, values: question.answer ? [question.answer] : [] })),
   ];
   return all
     .toSorted((one, other) => orderOf(one.question) - orderOf(other.question))
-    .map((answer) => <QuestionField key={nameOf(answer.question)} {...answer} onAnswer={onAnswer} />);
+    .map((answer) => {
+      const name = nameOf(answer.question);
+      const doubt = open && nameOf(open) === name ? open.text : undefined;
+      return <QuestionField key={name} {...answer} doubt={doubt} onAnswer={onAnswer} />;
+    });
 }
 
-function QuestionField({ question, values, onAnswer }: Answer & Pick<QuestionFieldsProps, "onAnswer">): ReactNode {
-  const { topic, text, choices, column } = question;
+type QuestionFieldProps = Answer & Pick<QuestionFieldsProps, "onAnswer"> & { doubt?: string };
+
+function QuestionField({ question, values, doubt, onAnswer }: QuestionFieldProps): ReactNode {
+  const { topic, choices, column } = question;
   const change = (next: string[]): void => onAnswer({ question, values: next });
   return (
     <>
-      {values.length === 0 && (
+      {doubt && (
         <Notice tone="warning">
-          <Statement text={text} />
+          <Statement text={doubt} />
         </Notice>
       )}
       {topic === "where" ? (

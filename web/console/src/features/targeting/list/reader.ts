@@ -56,19 +56,23 @@ export function toParameters(answers: Answer[]): Partial<Record<Topic, string>> 
   return parameters;
 }
 
-export function readList(
+export async function readList(
   file: Blob,
   purpose: Purpose,
   answers: Answer[],
   signal: AbortSignal,
 ): Promise<Schemas["ListReading"]> {
+  // Without this, the browser reports a file that was saved again as a failed request.
+  const bytes = await file.arrayBuffer().catch((cause: unknown) => {
+    throw new Error("the file has changed or cannot be read; hint: choose it again", { cause });
+  });
   return bodyOf(
     api.POST("/v1/lists/read", {
       params: { query: { purpose, ...toParameters(answers) } },
       headers: { "content-type": "text/csv" },
       // The node decodes the bytes, which the API's types cannot express.
       body: "",
-      bodySerializer: () => file,
+      bodySerializer: () => bytes,
       signal,
     }),
   );

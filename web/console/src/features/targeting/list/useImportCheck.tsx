@@ -3,7 +3,8 @@ import { type ReactNode, useState } from "react";
 import { api, bodyOf } from "@/api/client";
 import { plural } from "@/lib/format";
 import { Checkbox, Select } from "@/ui/Field";
-import { ErrorNotice, Notice, Warnings } from "@/ui/Notice";
+import { Notice, Warnings } from "@/ui/Notice";
+import { CheckError } from "./CheckError";
 import { keyOf, LIST_QUERY } from "./reader";
 import { BATCH_SIZE } from "./upload";
 
@@ -35,11 +36,12 @@ interface ImportCheck {
 
 /** Tries an import as a dry run, and asks about the effects that may be unwanted. */
 export function useImportCheck(campaignId: string, items?: Item[]): ImportCheck {
-  const { data, error, isFetching } = useQuery({
+  const query = useQuery({
     ...LIST_QUERY,
     queryKey: ["importEffects", campaignId, items && keyOf(items)],
     queryFn: items ? ({ signal }) => findEffects(campaignId, items, signal) : skipToken,
   });
+  const { data, isFetching } = query;
   // The decisions apply to one list.
   const [decided, setDecided] = useState<Decisions & { items?: Item[] }>(UNDECIDED);
   const { earlierDates, allowsFollowUps } = decided.items === items ? decided : UNDECIDED;
@@ -47,7 +49,7 @@ export function useImportCheck(campaignId: string, items?: Item[]): ImportCheck 
   const fields = (
     <>
       {isFetching && <Notice>Checking the list against earlier imports…</Notice>}
-      <ErrorNotice error={error} />
+      <CheckError query={query} />
       {data && data.backdated > 0 && (
         <>
           <Notice tone="warning">

@@ -1,6 +1,6 @@
 import { type ReactNode, useState } from "react";
 import { formatBytes } from "@/lib/format";
-import { Field, Segmented, TextArea } from "@/ui/Field";
+import { FileField, Segmented, TextArea } from "@/ui/Field";
 import { Notice } from "@/ui/Notice";
 
 const FILE_MAX_BYTES = 20_000_000;
@@ -42,9 +42,11 @@ export function useListSource(): { fields: ReactNode; file?: Blob } {
           onChange={changeText}
         />
       ) : (
-        <Field label="File" hint="CSV or text, up to 20 MB. Save an Excel workbook as CSV first.">
-          {(control) => <input {...control} type="file" onChange={(event) => changeFile(event.target.files?.[0])} />}
-        </Field>
+        <FileField
+          label="File"
+          hint="CSV or text, up to 20 MB. Save an Excel workbook as CSV first."
+          onChange={changeFile}
+        />
       )}
       {error && <Notice tone="danger">{error}</Notice>}
     </>

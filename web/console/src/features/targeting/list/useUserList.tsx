@@ -2,7 +2,8 @@ import { skipToken, useQuery } from "@tanstack/react-query";
 import { type ReactNode, useMemo, useState } from "react";
 import { useDebounce } from "use-debounce";
 import { TYPING_PAUSE_MS } from "@/lib/typing";
-import { ErrorNotice, Notice } from "@/ui/Notice";
+import { Notice } from "@/ui/Notice";
+import { CheckError } from "./CheckError";
 import { ListPreview } from "./ListPreview";
 import type { Lookup } from "./lookup";
 import { QuestionFields } from "./QuestionFields";
@@ -48,7 +49,6 @@ export function useUserList(purpose: Purpose): UserListForm {
     queryKey: ["list", file && keyOf(file), purpose, toParameters(answers)],
     queryFn: file && isSettled ? ({ signal }) => readList(file, purpose, answers, signal) : skipToken,
   });
-  const question = reading.data?.question ?? undefined;
   const list = reading.data?.list ?? undefined;
   const entries = list?.users ?? NO_USERS;
   const { notice, isPending, warning, lookup } = useAddressCheck(entries);
@@ -59,12 +59,13 @@ export function useUserList(purpose: Purpose): UserListForm {
       {!lookup && (
         <QuestionFields
           answers={answers}
-          questions={question ? [question] : (list?.assumptions ?? [])}
+          open={reading.data?.question ?? undefined}
+          assumptions={list?.assumptions ?? []}
           onAnswer={(answer) => setGiven({ file, purpose, answers: withAnswer(answers, answer) })}
         />
       )}
       {file && reading.isPending && <Notice>Checking the list…</Notice>}
-      <ErrorNotice error={reading.error} />
+      <CheckError query={reading} />
       {list && !lookup && <ListPreview list={list} />}
       {notice}
       <Unmatched lookup={lookup} />
