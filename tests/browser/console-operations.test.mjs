@@ -7,7 +7,7 @@ import { startCluster } from "./lib/cluster.mjs";
 import { button, checkPage, definitionOf, expectText, field, link, openConsole, putCampaign, region } from "./lib/console.mjs";
 import { Member } from "./lib/crowd.mjs";
 import { ADMIN_KEY } from "./lib/tokens.mjs";
-import { until } from "./lib/wait.mjs";
+import { DEADLINE_MS, until } from "./lib/wait.mjs";
 
 let browser;
 let cluster;
@@ -176,16 +176,14 @@ test("an edit during a failover is kept, and is published once", async (t) => {
     if (isWrite(route.request()) && leader.isRunning) await leader.kill();
     await route.continue();
   });
-  async function publish() {
-    const responded = page.waitForResponse((response) => isWrite(response.request()));
-    await button(page, "Publish changes").click();
-    return (await responded).ok();
-  }
-  if (!(await publish())) {
+  const responded = page.waitForResponse((response) => isWrite(response.request()), { timeout: 3 * DEADLINE_MS });
+  const [response] = await Promise.all([responded, button(page, "Publish changes").click()]);
+  await cluster.led();
+  if (!response.ok()) {
     // The election outlasted the request, which depends on the machine's speed.
     await expectText(page.getByRole("alert"), "may have been applied");
-    await cluster.led();
-    await publish();
+    // The console writes again only if the first write was not applied.
+    await button(page, "Publish changes").click();
   }
   await button(page, "Pause").waitFor();
   assert.equal(leader.isRunning, false);

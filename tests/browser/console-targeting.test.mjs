@@ -19,6 +19,7 @@ import {
 import { Member } from "./lib/crowd.mjs";
 import { choose, press, type } from "./lib/keyboard.mjs";
 import { startNode } from "./lib/node.mjs";
+import { DEADLINE_MS } from "./lib/wait.mjs";
 import { COLLEAGUE_KEY } from "./lib/tokens.mjs";
 import { until } from "./lib/wait.mjs";
 
@@ -221,6 +222,8 @@ test("timing rejects incomplete input, uses the local time zone and keeps other 
 
 test("a list is uploaded in batches or pasted, and failures are retried", async (t) => {
   const page = await editDraft(t, "list", "Audience", { audience: "listed" });
+  // A debug build on a busy machine is slow with this many users.
+  page.setDefaultTimeout(6 * DEADLINE_MS);
   const dialog = page.getByRole("dialog");
   const ids = [
     ...Array.from({ length: 10_001 }, (_, index) => `zoë-${index}`),
@@ -241,7 +244,7 @@ test("a list is uploaded in batches or pasted, and failures are retried", async 
   await checkPage(page, "add-users");
   await page.route("**/list/users", (route) => route.fulfill({ status: 503 }), { times: 1 });
   await button(dialog, "Add 10,001 users").click();
-  await expectText(dialog, "Added 10,001 of 10,001 users.");
+  await dialog.getByText("Added 10,001 of 10,001 users.").waitFor();
   await press(button(dialog, "Close"));
   await expectText(region(page, "Users"), "The list has 10,001 users");
 
