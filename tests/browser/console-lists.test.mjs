@@ -84,6 +84,8 @@ test("adding waits for the check, and its result repeats the warning", async (t)
 
 test("unknown users and a failed check do not block a list", async (t) => {
   const { page, dialog } = await openDialog(t, "unknown", "Add users");
+  await field(dialog, "User IDs").fill("new-1");
+  await expectText(dialog, "This user is not known yet. “new-1” has not connected yet or has another ID.");
   await field(dialog, "User IDs").fill("new-1\nnew-2");
   await expectText(dialog, /0 of 2 users are known.*“new-1” and “new-2”/);
   assert.ok(await button(dialog, "Add 2 users").isEnabled());
@@ -97,6 +99,14 @@ test("unknown users and a failed check do not block a list", async (t) => {
   await button(dialog, "Look up users by email").click();
   await expectText(dialog.getByRole("alert"), "HTTP 503");
   assert.ok(await button(dialog, "Add 1 user").isEnabled());
+});
+
+test("a first import reads as a success", async (t) => {
+  const { dialog } = await openDialog(t, "first-import", "Add users");
+  await field(dialog, "User IDs").fill("newcomer");
+  await button(dialog, "Add 1 user").click();
+  await expectText(dialog.locator(".tone-good"), "Added 1 of 1 user.");
+  await expectText(dialog.locator(".tone-info"), "No user on this list is known yet, which is normal");
 });
 
 test("a lookup has a limit, and can be stopped", async (t) => {

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { openBrowser } from "./lib/browser.mjs";
-import { button, definitionOf, expectText, field, link, logIn, openConsole, putCampaign } from "./lib/console.mjs";
+import { button, definitionOf, expectText, field, link, logIn, openConsole, putCampaign, region } from "./lib/console.mjs";
 import { People } from "./lib/console-people.mjs";
 import { startNode } from "./lib/node.mjs";
 import { ADMIN_KEY, EDITOR_KEY } from "./lib/tokens.mjs";
@@ -149,11 +149,23 @@ test("a winner needs a choice, and the editor then opens its content", async (t)
   await button(page, "Ship variant b").click();
   await page.getByText("was shipped as the winner").waitFor();
 
+  for (const tab of ["Results", "Settings"]) {
+    await link(page.getByRole("main"), tab).click();
+    if (tab === "Settings") await expectText(region(page, "Settings"), "Variant b was shipped. The experiment had a (50%");
+    await until(`${tab} previews the winner`, async () => (await field(page, "Preview variant").inputValue()) === "b");
+  }
+
   await go(page, "/campaigns/trial/edit");
   await expectText(page.getByRole("main"), "Variant b was shipped, so new users get this content");
   assert.equal(await field(page, "Title").inputValue(), "Winner");
   await field(page, "Title").fill("Better");
   await link(page, "Review").click();
+  await expectText(region(page, "Summary"), "Variant b was shipped");
+  await expectText(region(page, "What users see"), /Better.*Variant a.*Loser/);
+  assert.equal(await field(page, "Preview variant").inputValue(), "b");
+  await button(page, "Send a test").click();
+  assert.equal(await field(page.getByRole("dialog"), "Variant").inputValue(), "b");
+  await page.keyboard.press("Escape");
   await button(page, "Publish changes").click();
   await until("the winner has changed", async () => (await definitionOf(node.api, "trial")).variants[1].payload.title === "Better");
 });
@@ -177,8 +189,8 @@ test("the review of a campaign that a colleague has ended uses the console's wor
   await node.api.call("PATCH", "/v1/campaigns/over", { body: { ended: true } });
   await link(page, "Review").click();
   await button(page, "Publish changes").click();
-  await expectText(page.getByRole("main"), "otherwise duplicate it");
-  assert.doesNotMatch(await page.getByRole("main").innerText(), /PUT|ends_at|stop_after/);
+  await expectText(page.getByRole("main"), "This campaign was ended manually, so nothing was saved. It can no longer be edited.");
+  assert.doesNotMatch(await page.getByRole("main").innerText(), /PUT|ends_at|stop_after|has ended|restart it|Users see your changes/);
 });
 
 test("the only node cannot be drained, and the dialog explains that before a confirmation", async (t) => {
@@ -191,4 +203,15 @@ test("the only node cannot be drained, and the dialog explains that before a con
 test("a browser's translation leaves the console alone", async (t) => {
   const page = await open(t, "/campaigns");
   assert.equal(await page.getByRole("main").evaluate((main) => main.translate), false);
+});
+
+test("the review of a campaign that reached its quota has one message about restarting it", async (t) => {
+  await launch(t, "full", survey("One"), { stop_after: { completed: 1 } });
+  const page = await open(t, "/campaigns/full/edit");
+  await field(page.getByRole("group", { name: "question 1", exact: true }), "Title").fill("Later");
+  await people.answer("quinn", "full", 1, {});
+  await until("the quota is filled", async () => (await node.api.call("GET", "/v1/campaigns/full")).body.state === "ended");
+  await link(page, "Review").click();
+  await expectText(page.getByRole("main"), "This campaign has reached its quota. To restart it, raise or remove the quota");
+  assert.equal((await page.getByRole("main").innerText()).match(/restart it|duplicate it/g).length, 1);
 });

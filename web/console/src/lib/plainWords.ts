@@ -15,7 +15,7 @@ const TERMS: [RegExp, string][] = [
   [/^the tag /g, "the login detail "],
   [/\bno sampled user\b/g, "no user in the estimate"],
   [/, which `tags` does not read; use `match`/g, ", so choose “Users who match rules”"],
-  [/test them with `match`/g, "choose “Users who match rules”"],
+  [/test them with `match`/g, "test those attributes in the audience's rules"],
   [/\banother engagement\b/g, "another campaign or message"],
   [/\ban engagement with\b/g, "a message with"],
   [/\bthe ledger of the user's shard\b/g, "the server's memory for this user"],

@@ -60,7 +60,9 @@ export function CampaignActions({ campaign }: { campaign: Campaign }): ReactNode
         </Link>
       )}
       {items.some(Boolean) && <Menu label="More" items={items} />}
-      {dialog === "test" && <TestDialog campaignId={id} variants={campaign.variants} onClose={close} />}
+      {dialog === "test" && (
+        <TestDialog campaignId={id} variants={campaign.variants} winner={campaign.winner} onClose={close} />
+      )}
       {dialog === "share" && <ShareDialog campaign={campaign} onClose={close} />}
       {dialog === "users" && <AddUsersDialog campaignId={id} onClose={close} />}
       {dialog === "finished" && <MarkFinishedDialog campaignId={id} onClose={close} />}

@@ -16,7 +16,7 @@ async function loadSettings(campaign: Campaign): Promise<Definition> {
 }
 
 export function CampaignSettings({ campaign }: { campaign: Campaign }): ReactNode {
-  const { id, created_at, revision, audience, totals } = campaign;
+  const { id, created_at, revision, audience, totals, winner } = campaign;
   const query = useQuery({
     queryKey: ["settings", id, created_at, revision],
     queryFn: () => loadSettings(campaign),
@@ -32,9 +32,9 @@ export function CampaignSettings({ campaign }: { campaign: Campaign }): ReactNod
         <>
           <div className="columns">
             <Card title="Settings">
-              <Facts items={{ ...describeCampaign(definition, followed), "Users on the list": listed }} />
+              <Facts items={{ ...describeCampaign(definition, followed, winner), "Users on the list": listed }} />
             </Card>
-            <Preview payload={definition.engagement.payload} settings={definition} />
+            <Preview payload={definition.engagement.payload} settings={{ ...definition, winner }} />
           </div>
           <details className="card">
             <summary>Details for developers</summary>

@@ -5,7 +5,7 @@ import { type ReactNode, useEffect, useMemo, useRef, useState } from "react";
 import { useDebounce } from "use-debounce";
 import { NODE_URL } from "@/api/client";
 import type { Definition } from "@/api/types";
-import { variantOptions } from "@/features/experiments/variants";
+import { defaultVariant, variantOptions, type Winner } from "@/features/experiments/variants";
 import { isSameJson } from "@/lib/json";
 import { TYPING_PAUSE_MS } from "@/lib/typing";
 import { IconButton } from "@/ui/Button";
@@ -22,7 +22,7 @@ interface Views {
 
 interface PreviewProps {
   payload: unknown;
-  settings: Pick<Definition, "variants" | "personalize">;
+  settings: Pick<Definition, "variants" | "personalize"> & { winner?: Winner };
   lang?: string;
 }
 
@@ -35,7 +35,7 @@ export function Preview({ payload, settings, lang }: PreviewProps): ReactNode {
   const [chosen, setChosen] = useState("");
   const [typed, setTyped] = useState(new Map<string, string>());
   const variants = settings.variants?.filter(({ control }) => !control) ?? [];
-  const variant = variants.find(({ id }) => id === chosen) ?? variants[0];
+  const variant = variants.find(({ id }) => id === chosen) ?? defaultVariant(variants, settings.winner);
   const unknown = useUnknownAttributes(settings.personalize ?? []);
   // A sample for a misspelt attribute would hide the mistake.
   const defaultSample = (name: string): string => (unknown && !unknown.has(name) && /name/i.test(name) ? "Alex" : "");

@@ -51,11 +51,7 @@ export function Editor({ initial, urlKey, onCreated, onDiscarded, onReload }: Ed
   return (
     <Page
       title={definition.name ?? work.saved?.campaign.id ?? "New campaign"}
-      description={
-        isLaunched(work)
-          ? "Launched. Users see your changes once you publish them."
-          : "No one sees this draft until you launch it."
-      }
+      description={describeState(editor)}
       actions={
         <Link className="button" to={work.saved ? campaignPath(id) : "/campaigns"}>
           Close editor
@@ -74,6 +70,7 @@ export function Editor({ initial, urlKey, onCreated, onDiscarded, onReload }: Ed
         <TestDialog
           campaignId={id}
           variants={work.saved?.definition.variants}
+          winner={editor.campaign?.winner}
           hasUnsavedChanges={hasChanges(work)}
           onClose={close}
         />
@@ -100,10 +97,17 @@ export function Editor({ initial, urlKey, onCreated, onDiscarded, onReload }: Ed
   );
 }
 
+function describeState({ work, campaign, isGone }: EditorState): string | undefined {
+  if (isGone) return undefined;
+  if (!isLaunched(work)) return "No one sees this draft until you launch it.";
+  return campaign?.state === "ended" ? "Ended." : "Launched. Users see your changes once you publish them.";
+}
+
 /** Shows the content that is being edited. On the other steps, the user selects a variant. */
-function EditorPreview({ editor: { work, steps, definition } }: { editor: EditorState }): ReactNode {
+function EditorPreview({ editor: { work, steps, definition, campaign } }: { editor: EditorState }): ReactNode {
   const { engagement, variants, personalize } = definition;
-  if (steps.current !== "content") return <Preview payload={engagement.payload} settings={definition} />;
+  if (steps.current !== "content")
+    return <Preview payload={engagement.payload} settings={{ ...definition, winner: campaign?.winner }} />;
   const { lang } = work.form.experiment.variants[steps.variant]?.edited?.form ?? work.form.content;
   return (
     <Preview

@@ -2,6 +2,7 @@ import { type ReactNode, useEffect, useState } from "react";
 import { CreationWarnings } from "@/features/campaigns/CreationWarnings";
 import { Button } from "@/ui/Button";
 import { ErrorNotice, Notice } from "@/ui/Notice";
+import { isEndedError } from "./ending";
 import { OriginalExclusion } from "./OriginalExclusion";
 import { ProblemList } from "./ProblemList";
 import { toProblem } from "./problems";
@@ -14,6 +15,7 @@ export function EditorNotices({ editor, onReload }: { editor: EditorState; onRel
   const [wasRestored] = useState(() => hasChanges(work));
   const isInvalid = saving.error instanceof InvalidFormError || toProblem(saving.error) !== null;
   const failure = isInvalid || saving.error instanceof ConflictError ? null : saving.error;
+  const isExplained = isEndedError(failure) && editor.isGone;
   useEffect(() => {
     // The button that failed can be far below the notice.
     if (failure) scrollTo(0, 0);
@@ -53,15 +55,15 @@ export function EditorNotices({ editor, onReload }: { editor: EditorState; onRel
           </div>
         </Notice>
       )}
-      {editor.isGone && (
+      {editor.ending && (
         <Notice tone="warning">
           <div className="heading">
-            This campaign was ended or deleted, and can no longer be edited.
+            {editor.ending}
             <Button onClick={continueAsNew}>Continue as a new campaign</Button>
           </div>
         </Notice>
       )}
-      <ErrorNotice error={failure} isWrite />
+      {!isExplained && <ErrorNotice error={failure} isWrite />}
       {isInvalid && steps.current !== "review" && <ProblemList editor={editor} tone="danger" />}
     </>
   );

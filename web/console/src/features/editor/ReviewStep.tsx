@@ -17,6 +17,7 @@ import { Button } from "@/ui/Button";
 import { Checkbox } from "@/ui/Field";
 import { ErrorNotice, Notice } from "@/ui/Notice";
 import { Card } from "@/ui/Page";
+import { describeRestart, isEndedError } from "./ending";
 import { ProblemList } from "./ProblemList";
 import { toProblem } from "./problems";
 import { ReviewSummary } from "./ReviewSummary";
@@ -32,11 +33,12 @@ function describeLaunch({ starts_at, engagement, variants }: Definition): string
 }
 
 /** `result` is the campaign after a dry run of the changes. */
-function describePublish({ state, engagement, totals }: Campaign, result: Campaign | undefined): string {
+function describePublish(campaign: Campaign, result: Campaign | undefined): string {
+  const { state, engagement, totals } = campaign;
   if (state === "ended") {
     return result && result.state !== "ended"
       ? "The campaign has ended. Publishing these changes restarts it."
-      : "The campaign has ended. To restart it, extend or remove its end date or quota.";
+      : describeRestart(campaign);
   }
   if (engagement?.settle_on === "shown") return "Users who are viewing it keep the old content until they close it.";
   if (totals.open === 0) return "The changes apply immediately.";
@@ -58,13 +60,16 @@ export function ReviewStep({ editor }: { editor: EditorState }): ReactNode {
     asBuiltIn(one.engagement.payload)?.kind === "survey" || recordsStops(one);
   const isLinkOnly = definition.automatic === false && !definition.on_request;
   const markedCount = campaign?.totals.imported ?? 0;
+  const description =
+    launched && campaign ? describePublish(campaign, dryRun.data?.campaign) : describeLaunch(definition);
+  // Publishing resolves a conflict in its own dialog, and the campaign's state explains an ending.
+  const isExplained =
+    toProblem(dryRun.error) || hasStatus(dryRun.error, 412) || isEndedError(dryRun.error) || editor.isGone;
   return (
     <>
       <Card
         title={launched ? "Ready to publish?" : "Ready to launch?"}
-        description={
-          launched && campaign ? describePublish(campaign, dryRun.data?.campaign) : describeLaunch(definition)
-        }
+        description={editor.ending ? undefined : description}
       >
         {launched && (
           <Checkbox
@@ -93,8 +98,7 @@ export function ReviewStep({ editor }: { editor: EditorState }): ReactNode {
       )}
       <ProblemList editor={editor} tone="danger" />
       <ProblemList editor={editor} tone="warning" />
-      {/* Publishing resolves a conflict in its own dialog. */}
-      {!toProblem(dryRun.error) && !hasStatus(dryRun.error, 412) && <ErrorNotice error={dryRun.error} />}
+      {!isExplained && <ErrorNotice error={dryRun.error} />}
       {launched && (
         <Card title="Changes">
           <DefinitionDiff
@@ -109,7 +113,11 @@ export function ReviewStep({ editor }: { editor: EditorState }): ReactNode {
         isAsked={collects(definition) && !(launched && collects(launched.definition))}
         onChange={(targeting) => editor.edit({ targeting })}
       />
-      <ReviewSummary id={id} definition={withTuning(definition, dryRun.data?.campaign.goal?.tuning)} />
+      <ReviewSummary
+        id={id}
+        winner={campaign?.winner}
+        definition={withTuning(definition, dryRun.data?.campaign.goal?.tuning)}
+      />
       {!isLinkOnly && <AudienceEstimate definition={definition} />}
       {markedCount > 0 && <Notice>{describeMarks(markedCount, Boolean(launched && work.form.again))}</Notice>}
     </>

@@ -2,6 +2,7 @@ import type { ReactNode } from "react";
 import type { Definition } from "@/api/types";
 import { describeContent, describePlacement } from "@/features/content/describe";
 import { asBuiltIn, pageEventsOf } from "@/features/content/payload";
+import { shippedPayload, type Winner } from "@/features/experiments/variants";
 import { joinLabels } from "@/features/history/labels";
 import { describeCampaign } from "@/features/targeting/describe";
 import { useFollowed } from "@/features/targeting/rules/useFollowed";
@@ -9,13 +10,13 @@ import { formatList } from "@/lib/format";
 import { Notice } from "@/ui/Notice";
 import { Card, Facts } from "@/ui/Page";
 
-/** Describes what each variant changes in the main content. */
-function describeVariantContent({ variants, engagement }: Definition): Record<string, string> {
+/** Describes how each variant differs from the `shown` content. */
+function describeVariantContent({ variants, engagement }: Definition, shown: unknown): Record<string, string> {
   const describe = (payload: unknown): Record<string, string> => ({
     ...describePlacement(payload),
     ...describeContent(payload),
   });
-  const main = describe(engagement.payload);
+  const main = describe(shown);
   return Object.fromEntries(
     (variants ?? []).flatMap(({ id, payload }) => {
       const own = describe(payload ?? engagement.payload);
@@ -25,10 +26,17 @@ function describeVariantContent({ variants, engagement }: Definition): Record<st
   );
 }
 
+interface ReviewSummaryProps {
+  id: string;
+  definition: Definition;
+  winner: Winner;
+}
+
 /** Shows every field of the definition that a launch or publish saves. */
-export function ReviewSummary({ id, definition }: { id: string; definition: Definition }): ReactNode {
+export function ReviewSummary({ id, definition, winner }: ReviewSummaryProps): ReactNode {
   const followed = useFollowed(definition.audience);
-  const view = asBuiltIn(definition.engagement.payload);
+  const shown = shippedPayload(definition, winner);
+  const view = asBuiltIn(shown);
   const events = pageEventsOf(view).flatMap((event) => (event ? `“${event}”` : []));
   return (
     <div className="editor-summary stack">
@@ -41,10 +49,13 @@ export function ReviewSummary({ id, definition }: { id: string; definition: Defi
         </Notice>
       )}
       <Card title="Summary">
-        <Facts items={{ Name: definition.name, ID: id, ...describeCampaign(definition, followed) }} />
+        <Facts items={{ Name: definition.name, ID: id, ...describeCampaign(definition, followed, winner) }} />
       </Card>
-      <Card title="What users see">
-        <Facts items={{ ...describeContent(definition.engagement.payload), ...describeVariantContent(definition) }} />
+      <Card
+        title="What users see"
+        description={winner ? `Variant ${winner} was shipped, so new users get its content.` : undefined}
+      >
+        <Facts items={{ ...describeContent(shown), ...describeVariantContent(definition, shown) }} />
       </Card>
     </div>
   );

@@ -2,7 +2,7 @@ import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { api, bodyOf } from "@/api/client";
 import type { Definition } from "@/api/types";
-import { variantOptions } from "@/features/experiments/variants";
+import { defaultVariant, variantOptions, type Winner } from "@/features/experiments/variants";
 import { addressOf, lookUp } from "@/features/targeting/list/lookup";
 import { bodyOrNull } from "@/features/users/queries";
 import { readTestUser, rememberTestUser } from "@/lib/testUser";
@@ -14,6 +14,7 @@ import { explainQueued, listConditions } from "./explainTest";
 interface TestDialogProps {
   campaignId: string;
   variants: Definition["variants"];
+  winner: Winner;
   hasUnsavedChanges?: boolean;
   onClose: () => void;
 }
@@ -47,10 +48,16 @@ async function sendTest(id: string, user: string, variant: string | undefined): 
 }
 
 /** Sends the saved campaign to one user. */
-export function TestDialog({ campaignId: id, variants, hasUnsavedChanges, onClose }: TestDialogProps): ReactNode {
+export function TestDialog({
+  campaignId: id,
+  variants,
+  winner,
+  hasUnsavedChanges,
+  onClose,
+}: TestDialogProps): ReactNode {
   const [user, setUser] = useState(readTestUser);
   const options = variantOptions(variants);
-  const [variant, setVariant] = useState(options[0]?.[0]);
+  const [variant, setVariant] = useState(defaultVariant(variants, winner)?.id);
   const send = useMutation({
     mutationFn: () => sendTest(id, user.trim(), variant),
     onSuccess: (test) => rememberTestUser(test.user),

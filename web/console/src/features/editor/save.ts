@@ -4,6 +4,7 @@ import type { Definition } from "@/api/types";
 import { putTuned } from "@/features/experiments/tuning";
 import { findCampaign, findEditable, type StoredCampaign } from "@/features/history/stored";
 import { isSameJson } from "@/lib/json";
+import { GoneError } from "./ending";
 import type { UpdateWork } from "./useWork";
 import { markSaved, type SaveAttempt, type Work } from "./work";
 
@@ -36,7 +37,7 @@ export async function saveWork(work: Work, attempt: SaveAttempt, update: UpdateW
     if (!isTransient(error)) update((newest) => ({ ...newest, attempt: undefined }));
     if (!saved || !hasStatus(error, 412)) throw error;
     const theirs = await findEditable(attempt.id);
-    throw theirs ? new ConflictError(theirs) : new Error("The campaign was ended or deleted, so nothing was saved.");
+    throw theirs ? new ConflictError(theirs) : new GoneError();
   }
 }
 

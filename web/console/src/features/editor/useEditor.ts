@@ -8,6 +8,7 @@ import { findReworded, separateAnswers } from "@/features/content/reworded";
 import { putTuned } from "@/features/experiments/tuning";
 import { isEditable, SNAPSHOT, validateId, withDraft } from "@/features/history/stored";
 import type { Problem } from "@/ui/Field";
+import { describeGone, isEndedError } from "./ending";
 import { withRemovedLimits } from "./limits";
 import { parseWarning, toProblem } from "./problems";
 import { saveWork } from "./save";
@@ -29,6 +30,8 @@ export interface EditorState extends WorkStore {
   isLocked: boolean;
   /** Whether the campaign was ended or deleted during the edit. */
   isGone: boolean;
+  /** Why the changes cannot be saved, if the campaign is gone. It replaces every other message about that. */
+  ending: string | undefined;
   definition: Definition;
   /** The problems that the form and the node found. */
   problems: Problem[];
@@ -102,6 +105,8 @@ export function useEditor(initial: OpenWork): EditorState {
       const sent = isDraft ? withDraft(prepared.definition, true) : prepared.published;
       await saveWork(work, { id, form: work.form, definition: sent }, store.update);
     },
+    // The error does not include how the campaign ended.
+    onError: (error) => (isEndedError(error) ? status.refetch() : undefined),
   });
   function showError(error: Error): void {
     const problem = error instanceof InvalidFormError ? error.problem : toProblem(error);
@@ -111,11 +116,14 @@ export function useEditor(initial: OpenWork): EditorState {
   const others = useQuery({ ...campaignsQuery, enabled: steps.current === "review" }).data?.campaigns ?? [];
   const nodeWarnings = dryRun.data?.campaign.warnings?.map((text) => parseWarning(text, others)) ?? [];
   const warnings = useWarnings(id, store.work, definition, steps.current);
+  const isMissing = hasStatus(status.error, 404);
+  const isGone = campaign !== undefined && (!isEditable(campaign) || isMissing);
 
   return {
     ...store,
     ...{ id, campaign, isLocked, definition, steps, dryRun, saving },
-    isGone: campaign !== undefined && (!isEditable(campaign) || hasStatus(status.error, 404)),
+    isGone,
+    ending: isGone ? describeGone(isMissing ? undefined : campaign, isEndedError(saving.error)) : undefined,
     problems: [...(nodeError ? [nodeError] : []), ...formProblems, ...nodeWarnings, ...warnings],
     edit: (change) => store.update((work) => ({ ...work, form: { ...work.form, ...change } })),
     save: (request) => saving.mutate(request, { onSuccess: request.onSaved, onError: showError }),

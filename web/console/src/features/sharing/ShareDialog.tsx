@@ -34,7 +34,7 @@ export function ShareDialog({ campaign, onClose }: { campaign: Campaign; onClose
   const pageUrl = `${(public_url ?? NODE_URL.href).replace(/\/+$/, "")}/s`;
   const [part, setPart] = useState<keyof typeof PARTS>("links");
   const [expires, setExpires] = useState<keyof typeof EXPIRIES>("30d");
-  const { fields, list, users: listed, isReady, warning, lookup } = useUserList("merge");
+  const { fields, list, users: listed, isReady, warning, note, lookup } = useUserList("merge");
   const { fields: reminderFields, users } = useReminder(campaign, listed);
   const download = useMutation({
     mutationFn: async (list: UserList) => {
@@ -82,7 +82,7 @@ export function ShareDialog({ campaign, onClose }: { campaign: Campaign; onClose
           {result && (
             <Notice tone={warning ? "warning" : "good"}>
               Downloaded {plural(users.length, "link")}. The file has your columns, <code>{LINK_COLUMN}</code> and{" "}
-              <code>{TOKEN_COLUMN}</code>. Keep it private. {warning}
+              <code>{TOKEN_COLUMN}</code>. Keep it private. {warning ?? note}
             </Notice>
           )}
           <Warnings warnings={result?.warnings} />

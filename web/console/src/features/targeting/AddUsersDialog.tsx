@@ -9,7 +9,7 @@ import { useUpload } from "./list/upload";
 import { useUserList } from "./list/useUserList";
 
 export function AddUsersDialog({ campaignId, onClose }: { campaignId: string; onClose: () => void }): ReactNode {
-  const { fields, users, isReady, warning, lookup } = useUserList("ids");
+  const { fields, users, isReady, warning, note, lookup } = useUserList("ids");
   const { upload, progress, stop } = useUpload(users, (batch) =>
     bodyOf(api.POST("/v1/campaigns/{id}/users", { params: { path: { id: campaignId } }, body: { users: batch } })),
   );
@@ -30,7 +30,7 @@ export function AddUsersDialog({ campaignId, onClose }: { campaignId: string; on
     >
       {progress ? (
         <>
-          <UploadResult {...progress} total={users.length} warning={warning}>
+          <UploadResult {...progress} total={users.length} warning={warning} note={note}>
             Added {formatNumber(progress.changed)} of {plural(users.length, "user")}.
             {progress.unchanged > 0 && ` ${plural(progress.unchanged, "was", "were")} already on the list.`}
             {progress.failed.length > 0 && ` ${formatNumber(progress.failed.length)} could not be added.`}

@@ -15,7 +15,7 @@ import { useUserList } from "./list/useUserList";
 
 export function MarkFinishedDialog({ campaignId, onClose }: { campaignId: string; onClose: () => void }): ReactNode {
   const [undo, setUndo] = useState(false);
-  const { fields, list, users, isReady, warning, lookup } = useUserList(undo ? "ids" : "finished");
+  const { fields, list, users, isReady, warning, note, lookup } = useUserList(undo ? "ids" : "finished");
   const times = useMemo(() => latestTimes(list, lookup), [list, lookup]);
   const items = useMemo(() => toItems(users, times), [users, times]);
   const check = useImportCheck(campaignId, isReady && !undo ? items : undefined);
@@ -48,6 +48,7 @@ export function MarkFinishedDialog({ campaignId, onClose }: { campaignId: string
             failed={[...progress.failed, ...rejected]}
             total={users.length + rejected.length}
             warning={warning}
+            note={note}
           >
             {summarize(progress, users.length, undo)}
             {rejected.length > 0 && ` ${plural(rejected.length, "row")} had no valid date.`}

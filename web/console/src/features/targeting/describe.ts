@@ -2,7 +2,7 @@ import type { Campaign, Definition, Engagement, Schemas } from "@/api/types";
 import { describePlacement } from "@/features/content/describe";
 import { asBuiltIn } from "@/features/content/payload";
 import { defaultSettleOn } from "@/features/content/settling";
-import { describeGoal, describeVariants } from "@/features/experiments/variants";
+import { describeGoal, describeVariants, shippedPayload, type Winner } from "@/features/experiments/variants";
 import { questionsOf } from "@/features/results/questions/model";
 import { formatList, formatNumber, humanize, plural } from "@/lib/format";
 import { defaultDevices, findDevicePreset } from "./devices";
@@ -18,12 +18,23 @@ const SETTLING = { shown: "As soon as it is shown", completed: "Only when the us
 const ORDINAL_SUFFIXES: Record<string, string> = { one: "st", two: "nd", few: "rd", other: "th" };
 
 /** Describes who gets a campaign, where and when. */
-export function describeCampaign(definition: Definition, followed: Campaign[] = []): Record<string, string> {
-  return { ...describePlacement(definition.engagement.payload), ...describeSettings(definition, followed) };
+export function describeCampaign(
+  definition: Definition,
+  followed: Campaign[] = [],
+  winner?: Winner,
+): Record<string, string> {
+  return {
+    ...describePlacement(shippedPayload(definition, winner)),
+    ...describeSettings(definition, followed, winner),
+  };
 }
 
 /** Describes every setting except name, draft and payload, by label. Lists are never shortened. */
-export function describeSettings(definition: Definition, followed: Campaign[] = []): Record<string, string> {
+export function describeSettings(
+  definition: Definition,
+  followed: Campaign[] = [],
+  winner?: Winner,
+): Record<string, string> {
   const { name, draft, engagement, audience, percent, trigger, ignore_cap, visitors, automatic, on_request, ...rest } =
     definition;
   const { starts_at, ends_at, stop_after, record, again, variants, goal, remember, personalize, ...unknown } = rest;
@@ -53,7 +64,7 @@ export function describeSettings(definition: Definition, followed: Campaign[] = 
     Quota: quotas.length > 0 && `Stops once ${formatList(quotas, "or")}`,
     "Global cap": ignore_cap && "Ignored: the cap neither delays nor counts this campaign",
     "Ask again": again && "Users who completed or dismissed it get it again",
-    Variants: variants && describeVariants(variants),
+    Variants: variants && describeVariants(variants, winner),
     Goal: goal && describeGoal(goal),
     "Confidence interval": goal?.tuning && `Tuned for ${plural(goal.tuning, "user")}`,
     "Remembered answers": remember && formatList(remember.map((id) => numbers.get(id) ?? id)),

@@ -54,3 +54,16 @@ test("a comment from before an edit is found, and a later rating is no comment",
 test("a key without a stored revision stays plain data", () => {
   expect(earlierAnswersOf({ data: { "q1@7": 5, "ann@1": 1 }, revision: 2 }, history)).toEqual([]);
 });
+
+test.each([
+  ["some", ["a", "b"], "11-50, “Red, green”"],
+  ["some", ["b"], "“Red, green”"],
+  ["one", "b", "Red, green"],
+])("a choice with a comma cannot be read as two: %s %j", (type, pick, expected) => {
+  const choices = [
+    { id: "a", text: "11-50" },
+    { id: "b", text: "Red, green" },
+  ];
+  const asked = questionsOf({ kind: "survey", questions: [{ id: "pick", type, title: "Pick", choices }] });
+  expect(asked.map((question) => formatAnswer(question, { pick }))).toEqual([expected]);
+});

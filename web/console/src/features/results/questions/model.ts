@@ -168,7 +168,9 @@ export function formatAnswer(question: ResultQuestion, data: Record<string, unkn
     key === OTHER && writeIn
       ? `Other: ${writeIn}`
       : (question.choices.find((choice) => choice.key === key)?.text ?? key);
-  return [answer ?? []].flat().map(formatValue).map(choiceText).join(", ");
+  const texts = [answer ?? []].flat().map(formatValue).map(choiceText);
+  // Without quotes, a choice that has a comma would read as two.
+  return texts.map((text) => (question.type === "some" && text.includes(",") ? `“${text}”` : text)).join(", ");
 }
 
 /** Returns the fields of a response's data that answer none of the questions. */

@@ -1,5 +1,5 @@
 import type { ReactNode } from "react";
-import { formatList, formatNumber, plural, shorten } from "@/lib/format";
+import { formatList, formatNumber, shorten } from "@/lib/format";
 import { Notice } from "@/ui/Notice";
 import { Table } from "@/ui/Table";
 import type { UserList } from "./reader";
@@ -11,10 +11,21 @@ const CELL_CHARACTERS_MAX = 40;
 
 const preview = (text = ""): string => shorten(text, CELL_CHARACTERS_MAX);
 
+function describeKnown({ known, total }: UserList["known"]): string {
+  if (total === 1) return known === 1 ? "This user is known." : "This user is not known yet.";
+  return `${formatNumber(known)} of ${formatNumber(total)} users are known.`;
+}
+
+function describeUnknown({ known, total, unknown }: UserList["known"]): string {
+  const examples = formatList(unknown.map((id) => `“${preview(id)}”`));
+  if (total - known === 1) return `${examples} has not connected yet or has another ID.`;
+  const subject = known === 0 ? "These users" : "The others";
+  return `${subject}, such as ${examples}, have not connected yet or have other IDs.`;
+}
+
 /** Shows the first rows of a list, what the node has left out, and how many of the users it knows. */
 export function ListPreview({ list }: { list: UserList }): ReactNode {
-  const { known, total, unknown } = list.known;
-  const examples = formatList(unknown.map((id) => `“${preview(id)}”`));
+  const { known, total } = list.known;
   return (
     <>
       {list.rows.length > 0 && (
@@ -36,10 +47,8 @@ export function ListPreview({ list }: { list: UserList }): ReactNode {
       </Notice>
       {total > 0 && (
         <Notice tone={known < total ? "warning" : "good"}>
-          <strong>
-            {formatNumber(known)} of {plural(total, "user is", "users are")} known.
-          </strong>
-          {known < total && ` The others, such as ${examples}, have not connected yet or have other IDs.`}
+          <strong>{describeKnown(list.known)}</strong>
+          {known < total && ` ${describeUnknown(list.known)}`}
         </Notice>
       )}
     </>

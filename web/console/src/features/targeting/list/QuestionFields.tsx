@@ -1,7 +1,7 @@
 import type { ReactNode } from "react";
 import { Checkbox, Select } from "@/ui/Field";
 import { Notice } from "@/ui/Notice";
-import { type Answer, nameOf, orderOf, type Question, type Topic } from "./reader";
+import { type Answer, columnKeyOf, nameOf, orderOf, type Question, type Topic } from "./reader";
 import { Statement } from "./Statement";
 
 const LABELS: Record<Topic, string> = {
@@ -35,13 +35,17 @@ export function QuestionFields({ answers, open, assumptions, onAnswer }: Questio
     .map((answer) => {
       const name = nameOf(answer.question);
       const doubt = open && nameOf(open) === name ? open.text : undefined;
-      return <QuestionField key={name} {...answer} doubt={doubt} onAnswer={onAnswer} />;
+      const sharesHeader = all.some(
+        ({ question }) =>
+          question.topic === "where" && question.column === answer.question.column && nameOf(question) !== name,
+      );
+      return <QuestionField key={name} {...answer} sharesHeader={sharesHeader} doubt={doubt} onAnswer={onAnswer} />;
     });
 }
 
-type QuestionFieldProps = Answer & Pick<QuestionFieldsProps, "onAnswer"> & { doubt?: string };
+type QuestionFieldProps = Answer & Pick<QuestionFieldsProps, "onAnswer"> & { doubt?: string; sharesHeader: boolean };
 
-function QuestionField({ question, values, doubt, onAnswer }: QuestionFieldProps): ReactNode {
+function QuestionField({ question, values, doubt, sharesHeader, onAnswer }: QuestionFieldProps): ReactNode {
   const { topic, choices, column } = question;
   const change = (next: string[]): void => onAnswer({ question, values: next });
   return (
@@ -54,7 +58,7 @@ function QuestionField({ question, values, doubt, onAnswer }: QuestionFieldProps
       {topic === "where" ? (
         <fieldset>
           <legend>
-            {LABELS.where} in “{column}”
+            {LABELS.where} in “{column}”{sharesHeader && ` (column ${columnKeyOf(question)})`}
           </legend>
           {choices.map(({ value, label }) => (
             <Checkbox

@@ -8,11 +8,11 @@ import type { Failure, Progress } from "./upload";
 
 const ERRORS_SHOWN = 10;
 
-type UploadResultProps = Progress & { total: number; warning?: string; children: ReactNode };
+type UploadResultProps = Progress & { total: number; warning?: string; note?: string; children: ReactNode };
 
 /** Shows the state of an upload. `children` is its summary. */
 export function UploadResult(props: UploadResultProps): ReactNode {
-  const { changed, unchanged, failed, warnings, total, warning, children } = props;
+  const { changed, unchanged, failed, warnings, total, warning, note, children } = props;
   const done = changed + unchanged + failed.length;
   return (
     <>
@@ -20,6 +20,7 @@ export function UploadResult(props: UploadResultProps): ReactNode {
         {children}
         {warning && ` ${warning}`}
       </Notice>
+      {note && <Notice>{note}</Notice>}
       {done < total && <progress aria-label="Progress" value={done} max={total} />}
       <Warnings warnings={warnings} />
       <Failures failed={failed} />

@@ -36,7 +36,12 @@ export function keyOf(value: object): number {
   return keys.get(value) ?? 0;
 }
 
-export const nameOf = ({ topic, column = "" }: Question): string => `${topic} ${column}`;
+/** Returns the header of a status column, or its number if the header is ambiguous. A choice is `column=value`. */
+export const columnKeyOf = ({ topic, choices }: Question): string =>
+  topic === "where" ? (choices[0]?.value.split("=")[0] ?? "") : "";
+
+export const nameOf = (question: Question): string =>
+  `${question.topic} ${question.column ?? ""} ${columnKeyOf(question)}`;
 export const orderOf = ({ topic }: Question): number => TOPICS.indexOf(topic);
 
 /** Returns the answers with a new one. Changing an answer removes the later ones. */

@@ -22,7 +22,8 @@ import { useAddressCheck } from "./useAddressCheck";
 import { useListSource } from "./useListSource";
 
 const NO_USERS: string[] = [];
-const NO_KNOWN_USER = "This list has no known user. The entries may be wrong, or the users have not connected yet.";
+const NO_KNOWN_USER =
+  "No user on this list is known yet, which is normal before they first connect. If they have connected, check the IDs.";
 
 interface UserListForm {
   fields: ReactNode;
@@ -33,6 +34,8 @@ interface UserListForm {
   isReady: boolean;
   /** Why the list may reach nobody. The dialog repeats it with its result. */
   warning?: string;
+  /** A remark for the result that does not indicate a mistake. */
+  note?: string;
   lookup?: Lookup;
 }
 
@@ -77,7 +80,8 @@ export function useUserList(purpose: Purpose): UserListForm {
     list,
     users,
     isReady: users.length > 0 && !isPending,
-    warning: warning ?? (hasNoKnownUser ? NO_KNOWN_USER : undefined),
+    warning,
+    note: hasNoKnownUser && !warning ? NO_KNOWN_USER : undefined,
     lookup,
   };
 }
