@@ -11,6 +11,7 @@ use tracing::Level;
 use super::escape;
 use crate::util::clock;
 pub(super) use crate::util::clock::rfc3339 as time;
+pub(super) use crate::util::plural::count;
 
 static IS_JSON_LOG: AtomicBool = AtomicBool::new(false);
 
@@ -66,11 +67,6 @@ pub(super) fn is_closed(error: &anyhow::Error) -> bool {
 /// Ignores a broken pipe, for commands whose exit code must still report a result.
 pub(super) fn ignore_broken_pipe(printed: anyhow::Result<()>) -> anyhow::Result<()> {
     printed.or_else(|error| if is_closed(&error) { Ok(()) } else { Err(error) })
-}
-
-/// Formats a count with a singular or plural noun.
-pub(super) fn count(count: u64, noun: &str) -> String {
-    if count == 1 { format!("1 {noun}") } else { format!("{count} {noun}s") }
 }
 
 /// Prints a table of text from users, with control characters escaped.

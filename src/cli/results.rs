@@ -10,11 +10,11 @@ use super::escape::{self, StreamEscaper};
 use super::target::{Permission, Target};
 use super::time_range::RangeOptions;
 use super::{input, output, value_parsers};
+use crate::client::results::WORKBOOK;
 use crate::client::{Pieces, QuestionSummary, ResponseExport, ResponseSearch, Summary, SummaryGroup, SummaryQuery};
 
 const REMOVED: &str = " (removed)";
 const INTERRUPTED: &str = "the download was interrupted; hint: run the command again";
-const WORKBOOK: &str = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
 /// A workbook is a ZIP file, whose last record has this size and signature.
 const ZIP_END_BYTES: usize = 22;
 const ZIP_END_SIGNATURE: &[u8] = b"PK\x05\x06";
@@ -28,7 +28,7 @@ pub(super) struct Download {
     /// Print CSV instead of JSON lines
     #[arg(long)]
     csv: bool,
-    /// Print an Excel workbook, in which IDs and answers keep their exact text; redirect it to a file
+    /// Print an Excel workbook, in which IDs and texts stay as they are; redirect it to a file
     #[arg(long, conflicts_with = "csv")]
     xlsx: bool,
     #[command(flatten)]

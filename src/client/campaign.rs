@@ -388,20 +388,6 @@ impl Api {
         self.json(self.request(Method::POST, &format!("{}/finished?dry_run=true", path(id))).json(&json!({ "users": users }))).await
     }
 
-    /// Returns those of up to 10,000 IDs that the cluster knows: `POST /v1/lists/known`.
-    #[cfg(feature = "server")]
-    pub(crate) async fn known_users(
-        &self,
-        ids: &std::collections::BTreeSet<String>,
-    ) -> Result<std::collections::HashSet<String>, ApiError> {
-        #[derive(Deserialize)]
-        struct Known {
-            known: std::collections::HashSet<String>,
-        }
-        let request = self.request(Method::POST, "/v1/lists/known").json(&json!({ "users": ids }));
-        self.json::<Known>(request).await.map(|response| response.known)
-    }
-
     pub(crate) async fn patch_campaign_with_status(&self, id: &str, change: &Value) -> Result<CampaignStatus, ApiError> {
         self.one_campaign(self.request(Method::PATCH, &path(id)).json(change)).await
     }

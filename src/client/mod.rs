@@ -51,6 +51,8 @@ pub mod credential;
 mod address;
 mod settings;
 mod links;
+#[cfg(feature = "server")]
+mod lists;
 
 pub use address::AddressError;
 pub use answer::{

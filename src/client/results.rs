@@ -11,6 +11,9 @@ use super::campaign::path;
 use super::pieces::{DOWNLOAD_TIMEOUT, Pieces};
 use super::{Api, ApiError, address};
 
+/// The media type that requests an export as an Excel workbook.
+pub const WORKBOOK: &str = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
+
 /// Selects responses by the time of their last answer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TimeRange {

@@ -1,5 +1,7 @@
 //! Classifies single cells: IDs, totals, labels and the placeholders that spreadsheets write.
 
+use crate::util::export::table::may_be_formula;
+
 /// The words that start a total row.
 const TOTALS: [&str; 16] = [
     "grand total",
@@ -47,9 +49,6 @@ const LABEL_WORDS: [&str; 20] = [
 /// The texts that spreadsheets, databases and programs write for a missing value.
 const PLACEHOLDERS: [&str; 13] =
     ["#N/A", "#NV", "#REF!", "#VALUE!", "#NAME?", "N/A", "NULL", "\\N", "(blank)", "None", "NaN", "undefined", "-"];
-/// The characters that start a formula, as in `src/util/export/table.rs`.
-const FORMULA_SIGNS: [char; 12] =
-    ['=', '+', '-', '@', '\u{ff1d}', '\u{ff0b}', '\u{ff0d}', '\u{ff20}', '\u{fe66}', '\u{fe62}', '\u{fe63}', '\u{fe6b}'];
 
 /// Whether the character has no width, as those that web pages and chat programs put around copied text.
 pub(super) fn is_invisible(c: char) -> bool {
@@ -67,10 +66,8 @@ pub(super) fn without_text_formula(cell: &str) -> &str {
 
 /// Removes the apostrophes that our CSV exports put before a possible formula: at the start of a cell, and after a
 /// semicolon.
-pub(super) fn bare(cell: &str) -> String {
-    let is_padding = |c: char| c.is_whitespace() || matches!(c, '"' | '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}');
-    let is_formula = |field: &&str| field.trim_start_matches(is_padding).starts_with(FORMULA_SIGNS);
-    cell.split_inclusive(';').map(|field| field.strip_prefix('\'').filter(is_formula).unwrap_or(field)).collect()
+pub(super) fn without_formula_guard(cell: &str) -> String {
+    cell.split_inclusive(';').map(|field| field.strip_prefix('\'').filter(|rest| may_be_formula(rest)).unwrap_or(field)).collect()
 }
 
 /// Whether the ID is a number that a spreadsheet has rounded to scientific notation, such as `4.9E+12`.

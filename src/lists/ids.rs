@@ -7,7 +7,7 @@ const BULLETS: [&str; 4] = ["- ", "* ", "\u{2022} ", "\u{2013} "];
 const QUOTES: [(char, char); 3] = [('\'', '\''), ('\u{2018}', '\u{2019}'), ('\u{201c}', '\u{201d}')];
 
 /// Returns the ID in a cell such as `- u1`, `'u1'`, `'00123`, `Ann Lee <ann@example.com>` or `mailto:ann@example.com`.
-pub(super) fn unwrap(cell: &str) -> &str {
+pub(super) fn extract(cell: &str) -> &str {
     let cell = cells::trim(cell);
     let cell = BULLETS.iter().find_map(|bullet| cell.strip_prefix(bullet)).map_or(cell, cells::trim);
     let in_quotes = QUOTES.iter().find_map(|(open, close)| cell.strip_prefix(*open)?.strip_suffix(*close));
@@ -18,9 +18,13 @@ pub(super) fn unwrap(cell: &str) -> &str {
 }
 
 fn address_in(cell: &str) -> Option<&str> {
-    let after_name = || cell.strip_suffix('>')?.split_once('<').map(|(_, address)| address);
-    let in_link = || cell.strip_prefix("mailto:")?.split('?').next();
-    after_name().or_else(in_link).filter(|address| cells::shape(address) == Shape::Email)
+    let after_name = cell.strip_suffix('>').and_then(|rest| rest.split_once('<')).map(|(_, address)| address);
+    address_in_link(after_name.unwrap_or(cell)).or(after_name).filter(|address| cells::shape(address) == Shape::Email)
+}
+
+fn address_in_link(link: &str) -> Option<&str> {
+    let (scheme, rest) = link.split_once(':')?;
+    rest.split('?').next().filter(|_| scheme.eq_ignore_ascii_case("mailto"))
 }
 
 /// Returns why the text is unlikely to be an ID as the app sends it.

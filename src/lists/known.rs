@@ -83,9 +83,9 @@ struct Sample {
 
 /// Samples the column of the IDs, and then those that may also hold IDs. Numbers such as seats repeat, unlike IDs.
 fn sample_columns(list: &List) -> Vec<Sample> {
-    let users: Vec<User<'_>> = list.users().step_by(list.entries.len().div_ceil(SAMPLE_ROWS).max(1)).collect();
+    let users: Vec<User<'_>> = list.users().step_by(list.user_rows.len().div_ceil(SAMPLE_ROWS).max(1)).collect();
     let sample = |column: usize| {
-        let values = users.iter().map(|user| ids::unwrap(user.row.cell(column))).filter(|value| ids::doubt(value).is_none());
+        let values = users.iter().map(|user| ids::extract(user.row.cell(column))).filter(|value| ids::doubt(value).is_none());
         Sample { column, values: values.map(str::to_owned).collect() }
     };
     let id_column = list.table.id_column;

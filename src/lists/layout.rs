@@ -82,7 +82,7 @@ fn likely_columns(header: &Row, body: &[Row]) -> Vec<usize> {
 
 /// Whether each line has several IDs, as in `u1, u2` above `u3, u4`.
 fn has_ids_side_by_side(rows: &[Row]) -> bool {
-    let is_like_first = |row: &Row, cell: &str| cells::are_alike(ids::unwrap(row.cell(0)), ids::unwrap(cell));
+    let is_like_first = |row: &Row, cell: &str| cells::are_alike(ids::extract(row.cell(0)), ids::extract(cell));
     rows.iter().all(|row| row.filled().all(|cell| is_like_first(row, cell)))
 }
 
@@ -108,7 +108,7 @@ fn values_by_column(rows: &[Row]) -> Vec<Vec<&str>> {
 }
 
 fn values(rows: &[Row], column: usize) -> impl Iterator<Item = &str> {
-    rows.iter().map(move |row| ids::unwrap(row.cell(column))).filter(|cell| !cell.is_empty())
+    rows.iter().map(move |row| ids::extract(row.cell(column))).filter(|cell| !cell.is_empty())
 }
 
 /// Returns the number of filled cells in the middle row, which is unlikely to be a title or a total.
@@ -133,7 +133,8 @@ pub(super) fn is_own_export(row: &Row) -> bool {
 fn may_be_header(rows: &[Row], index: usize) -> bool {
     let row = &rows[index];
     // A single word may be a user's ID, and a single row that starts with an ID is data.
-    if (rows.len() == 1 && (row.filled().count() == 1 || cells::looks_like_id(row.cell(0)))) || !row.trimmed().any(is_known) {
+    let is_single_word = row.filled().count() == 1 && !row.filled().any(headings::is_unmistakable);
+    if (rows.len() == 1 && (is_single_word || cells::looks_like_id(row.cell(0)))) || !row.trimmed().any(is_known) {
         return false;
     }
     if is_own_export(row) || row.trimmed().any(headings::is_unmistakable) {

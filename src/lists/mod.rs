@@ -10,6 +10,7 @@
 //! | Text to rows | `rows` |
 //! | The header, and the column of the IDs | `layout` |
 //! | The rows that are users | `classify`, `ids`, `table` |
+//! | The rows with the values that the user has chosen | `filter` |
 //! | Who finished a campaign, and when | `finished` |
 //! | The IDs that the cluster knows | `known` |
 
@@ -23,6 +24,7 @@ mod ids;
 mod classify;
 mod table;
 mod columns;
+mod filter;
 mod finished;
 pub(crate) mod known;
 #[cfg(test)]
@@ -37,6 +39,7 @@ use self::rows::Row;
 pub(crate) use self::rows::SizeLimits;
 pub(crate) use self::table::Table;
 use self::text::Text;
+use crate::util::plural::count;
 
 /// The use of a list, which decides the cells that must be readable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,15 +57,16 @@ pub(crate) enum Purpose {
 pub(crate) struct List {
     pub table: Table,
     /// The distinct users, in the order of the file.
-    entries: Vec<Entry>,
+    user_rows: Vec<UserRow>,
     /// The rows without a valid date.
     pub rejected: Vec<Rejection>,
     pub report: Report,
 }
 
+/// A user's place in the table, and their finish time.
 #[derive(Clone, Copy, Debug)]
-struct Entry {
-    /// The index of the user's first row in the table.
+struct UserRow {
+    /// The index of the user's row with the latest date, or else of their first row.
     row: usize,
     at: Option<u64>,
 }
@@ -101,16 +105,16 @@ pub(crate) fn read(bytes: &[u8], purpose: Purpose, answers: &Answers, limits: Si
     if purpose == Purpose::Merge {
         table.check_all_cells(&text)?;
     }
-    finished::select_rows(&mut table, &text, &answers.filters, &mut report)?;
-    let (entries, rejected) = match purpose {
+    filter::select_rows(&mut table, &text, &answers.filters, &mut report)?;
+    let (user_rows, rejected) = match purpose {
         Purpose::Finished { now_ms } if !table.rows.is_empty() => finished::read(&table, &text, answers, now_ms, &mut report)?,
         _ => (table.distinct_users(), Vec::new()),
     };
-    let duplicate_count = table.rows.len() - entries.len() - rejected.len();
+    let duplicate_count = table.rows.len() - user_rows.len() - rejected.len();
     if duplicate_count > 0 {
-        report.notes.push(format!("ignored {}", count(duplicate_count, "duplicate")));
+        report.notes.push(format!("ignored {}", count(duplicate_count as u64, "duplicate")));
     }
-    let mut list = List { table, entries, rejected, report };
+    let mut list = List { table, user_rows, rejected, report };
     list.report.notes.insert(0, list.summary());
     Ok(list)
 }
@@ -120,9 +124,9 @@ impl List {
     const SHOWN_IDS_MAX: usize = 5;
 
     pub(crate) fn users(&self) -> impl ExactSizeIterator<Item = User<'_>> {
-        self.entries.iter().map(|entry| {
-            let row = &self.table.rows[entry.row];
-            User { id: self.table.id(row), at: entry.at, row }
+        self.user_rows.iter().map(|user| {
+            let row = &self.table.rows[user.row];
+            User { id: self.table.id(row), at: user.at, row }
         })
     }
 
@@ -131,9 +135,9 @@ impl List {
     }
 
     fn summary(&self) -> String {
-        let summary = format!("read {} from {}", count(self.entries.len(), "user ID"), self.table.source);
+        let summary = format!("read {} from {}", count(self.user_rows.len() as u64, "user ID"), self.table.source);
         let first: Vec<String> = self.users().take(List::SHOWN_IDS_MAX).map(|user| quoted(user.id)).collect();
-        match self.entries.len() {
+        match self.user_rows.len() {
             0 => summary,
             1..=List::SHOWN_IDS_MAX => format!("{summary}: {}", first.join(", ")),
             _ => format!("{summary}: {}, …", first.join(", ")),
@@ -142,14 +146,10 @@ impl List {
 }
 
 impl<'a> User<'a> {
-    /// Returns the cells of the user's first row. Empty ones at its end are missing.
+    /// Returns the cells of the user's row. Empty ones at its end are missing.
     pub(crate) fn cells(self) -> impl Iterator<Item = &'a str> {
         self.row.trimmed()
     }
-}
-
-fn count(count: usize, noun: &str) -> String {
-    if count == 1 { format!("1 {noun}") } else { format!("{count} {noun}s") }
 }
 
 /// Quotes the start of a user's text for a message, and escapes what a terminal would act on.

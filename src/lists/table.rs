@@ -9,7 +9,7 @@ use super::layout::{self, EVERY_COLUMN, Layout, is_own_export};
 use super::question::Choice;
 use super::rows::{self, Row, SizeLimits};
 use super::text::Text;
-use super::{Answers, Entry, ListError, Question, Report, Topic, UnclearRows, cells, count, ids, quoted};
+use super::{Answers, ListError, Question, Report, Topic, UnclearRows, UserRow, cells, count, ids, quoted};
 
 /// How many skipped or unclear rows a message shows.
 const SHOWN_ROWS_MAX: usize = 10;
@@ -46,10 +46,10 @@ impl Table {
     }
 
     /// Returns the first row of each ID.
-    pub(super) fn distinct_users(&self) -> Vec<Entry> {
+    pub(super) fn distinct_users(&self) -> Vec<UserRow> {
         let mut seen = HashSet::new();
         let first_rows = self.rows.iter().enumerate().filter(|(_, row)| seen.insert(self.id(row)));
-        first_rows.map(|(row, _)| Entry { row, at: None }).collect()
+        first_rows.map(|(row, _)| UserRow { row, at: None }).collect()
     }
 
     /// Asks for the encoding if any cell or header could not be decoded.
@@ -81,7 +81,8 @@ pub(super) fn read(text: &Text<'_>, answers: &Answers, limits: SizeLimits, repor
         return Err(ListError::Invalid(format!("line {} has more than {COLUMNS_MAX} cells; hint: put one ID on each line", row.line)));
     }
     let layout = find_layout(&rows, answers.column.as_deref().filter(|_| !is_every_cell), text, report)?;
-    unwrap_cells(&mut rows, layout);
+    check_later_headers(&rows, layout)?;
+    clean_cells(&mut rows, layout);
 
     let kinds = classify(&rows, layout);
     let is_user = |kind: RowKind| match kind {
@@ -100,7 +101,7 @@ pub(super) fn read(text: &Text<'_>, answers: &Answers, limits: SizeLimits, repor
     let (skipped_count, skipped) = list_rows(&rows, &kinds, |kind| !is_user(kind));
     // A header alone needs no mention.
     if skipped_count > usize::from(layout.header.is_some()) {
-        report.notes.push(format!("skipped {}:{skipped}", count(skipped_count, "row")));
+        report.notes.push(format!("skipped {}:{skipped}", count(skipped_count as u64, "row")));
     }
 
     // The last title that the user has skipped is the header, although none of its names is known.
@@ -124,7 +125,7 @@ pub(super) fn read(text: &Text<'_>, answers: &Answers, limits: SizeLimits, repor
 /// Whether the list is one line of cells that have the same shape, as in `u1, u2` but not in `u1,Ann Lee,pro`.
 fn is_line_of_ids(rows: &[Row]) -> bool {
     let [row] = rows else { return false };
-    let mut shapes = row.filled().map(|cell| cells::shape(ids::unwrap(cell)));
+    let mut shapes = row.filled().map(|cell| cells::shape(ids::extract(cell)));
     let first = shapes.next();
     row.cells.len() > 1 && shapes.all(|shape| Some(shape) == first) && layout::known_header(rows).is_none()
 }
@@ -155,17 +156,36 @@ fn find_layout(rows: &[Row], choice: Option<&str>, text: &Text<'_>, report: &mut
     Ok(layout)
 }
 
+/// Rejects exports that were joined although their columns are in different orders.
+fn check_later_headers(rows: &[Row], layout: Layout) -> Result<(), ListError> {
+    let Some(index) = layout.header else { return Ok(()) };
+    let header = &rows[index];
+    let id_name = header.cell(layout.column);
+    let names: HashSet<&str> = header.filled().collect();
+    let is_reordered_header = |row: &&Row| {
+        let has_moved_name = || row.trimmed().enumerate().any(|(column, cell)| names.contains(cell) && cell != header.cell(column));
+        names.contains(row.cell(layout.column)) && row.trimmed().any(|cell| cell == id_name) && has_moved_name()
+    };
+    match rows[index + 1..].iter().find(is_reordered_header) {
+        Some(row) => Err(ListError::Invalid(format!(
+            "line {} is a header with another order of the columns; hint: put each export in its own file",
+            row.line
+        ))),
+        None => Ok(()),
+    }
+}
+
 /// Removes the protection against formulas from every cell, and whatever surrounds an ID.
-fn unwrap_cells(rows: &mut [Row], layout: Layout) {
+fn clean_cells(rows: &mut [Row], layout: Layout) {
     let is_own = layout.header.is_some_and(|index| is_own_export(&rows[index]));
     for (index, row) in rows.iter_mut().enumerate() {
         let is_data = layout.header.is_none_or(|header| index > header);
         for (column, cell) in row.cells.iter_mut().enumerate() {
             if is_data && column == layout.column && !is_own {
-                *cell = SmolStr::new(ids::unwrap(cell));
+                *cell = SmolStr::new(ids::extract(cell));
             }
             if cell.contains('\'') {
-                *cell = SmolStr::new(cells::bare(if is_own { cell.as_str() } else { cells::trim(cell) }));
+                *cell = SmolStr::new(cells::without_formula_guard(if is_own { cell.as_str() } else { cells::trim(cell) }));
             }
         }
     }

@@ -71,6 +71,26 @@ fn header_is_found_below_titles() {
 }
 
 #[test]
+fn address_is_taken_from_a_link() {
+    let text = "ann@x.example <mailto:ann@x.example>\nMAILTO:bob@x.example?subject=Hi\nCy <cy@x.example>";
+    assert_eq!(list(text, &[]).ids(), ["ann@x.example", "bob@x.example", "cy@x.example"]);
+}
+
+#[test]
+fn empty_export_has_no_users() {
+    assert!(list("user_id\n", &[]).ids().is_empty());
+    assert_eq!(list("member\n", &[]).ids(), ["member"]);
+}
+
+#[test]
+fn joined_exports_need_the_same_columns() {
+    assert_eq!(list("user_id,field\nu1,user_id\nuser_id,field\nu2,name\n", &[]).ids(), ["u1", "u2"]);
+    for text in ["user_id,name\nu1,Ann\nname,user_id\nBob,u2\n", "user_id,a,b\nu1,1,2\nuser_id,b,a\nu2,2,1\n"] {
+        assert!(error(read_for(Purpose::Ids, text, &[])).starts_with("line 3 is a header"), "{text}");
+    }
+}
+
+#[test]
 fn doubtful_rows_raise_a_question() {
     for text in ["Testers\n\nann\nbob\ncy", "user_id,seats\nann,1\nbo,2\ntotal,3", "u1\nu2\nTotal:2"] {
         assert_eq!(question(read_for(Purpose::Ids, text, &[])).topic, Topic::UnclearRows, "{text}");

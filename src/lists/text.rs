@@ -48,7 +48,10 @@ impl<'a> Text<'a> {
         }
         let (decoded, encoding, has_errors) = encoding.unwrap_or(UTF_8).decode(bytes);
         if decoded.contains('\0') {
-            return Err(ListError::Invalid(format!("the file is not text in {}; hint: save it as CSV in UTF-8", encoding.name())));
+            return Err(ListError::Invalid(format!(
+                "the file is not text in {}; hint: save it as CSV in UTF-8, or name its encoding, such as utf-16le",
+                encoding.name()
+            )));
         }
         // Concatenated files have a byte order mark in the middle.
         let content = decoded.replace("\r\n", "\n").replace('\r', "\n").replace('\u{feff}', "");
@@ -76,10 +79,13 @@ impl<'a> Text<'a> {
     }
 }
 
-/// Lists the encodings in which the line is valid, each with the words that it gives.
+/// Lists the encodings in which the line is printable text, each with the words that it gives.
 fn choices(line: &[u8]) -> Vec<Choice> {
     let choice = |(encoding, languages): (&'static Encoding, &str)| {
         let text = encoding.decode_without_bom_handling_and_without_replacement(line)?;
+        if text.contains(|c: char| c.is_control() && !c.is_ascii()) {
+            return None;
+        }
         let words: Vec<&str> = text.split([',', ';', '\t', '"', ' ']).filter(|word| !word.is_ascii()).collect();
         Some(Choice::new(encoding.name().to_lowercase(), format!("{} ({languages})", quoted(&words.join(" ")))))
     };

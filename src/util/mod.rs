@@ -10,5 +10,6 @@ pub(crate) mod input;
 pub(crate) mod json_text;
 pub(crate) mod local_address;
 pub(crate) mod outbound;
+pub(crate) mod plural;
 pub mod rng;
 pub(crate) mod throttle;

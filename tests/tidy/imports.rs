@@ -18,12 +18,13 @@ const ALLOWED: &[(&str, &str)] = &[
     ("util/input", "util/clock"),
     ("util/local_address", ""),
     ("util/outbound", "util/clock"),
+    ("util/plural", ""),
     ("util/throttle", "util/clock"),
     ("runtime", "ledger telemetry util/clock"),
     ("interfaces", "ledger"),
     ("telemetry", ""),
     ("telemetry/traces", "runtime ledger util/clock util/rng util/blocking util/outbound telemetry"),
-    ("protocol", "ledger util/json_text"),
+    ("protocol", "ledger util/input util/json_text"),
     ("config", "ledger protocol telemetry"),
     ("shard", "ledger interfaces telemetry util/backoff util/clock util/rng util/blocking util/in_flight runtime util/throttle"),
     ("cluster", "runtime shard session protocol ledger interfaces telemetry util/clock util/rng util/backoff util/local_address"),
@@ -43,13 +44,13 @@ const ALLOWED: &[(&str, &str)] = &[
     ("services/merges", "ledger interfaces"),
     ("services/notes", "ledger interfaces"),
     ("services/tracking", "ledger interfaces telemetry util/clock util/rng"),
-    ("lists", "ledger util/clock util/input"),
+    ("lists", "ledger util/clock util/export util/input util/plural"),
     ("backup", "runtime shard ledger interfaces config telemetry util/clock util/rng util/backoff"),
     (
         "http",
         "services/campaigns services/merges services/tracking services/outcome_feed services/webhooks edge session protocol \
          services/audiences interfaces ledger config telemetry telemetry/traces util/blocking util/bundles util/clock util/export util/rng \
-         services/notes runtime util/json_text lists",
+         services/notes runtime util/json_text util/plural lists",
     ),
     (
         "node",
@@ -67,7 +68,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "cli",
         "tools/bench tools/demo tools/history tools/local_cluster backup client config node telemetry mutant util/backoff util/clock \
-         util/bundles util/export util/input util/json_text util/local_address lists",
+         util/bundles util/export util/input util/json_text util/local_address util/plural lists",
     ),
     ("lib", ""),
     ("main", "cli"),

@@ -50,7 +50,8 @@ impl Estimate {
             return output::json(&estimate);
         }
         let about = if estimate.exact && percent.is_none() { "" } else { "about " };
-        output::data(format_args!("{about}{} of {}", estimate.users, output::count(estimate.known, "known user")))
+        let caveat = if estimate.needs_tags { ", but the token tags of offline users cannot be checked" } else { "" };
+        output::data(format_args!("{about}{} of {}{caveat}", estimate.users, output::count(estimate.known, "known user")))
     }
 }
 

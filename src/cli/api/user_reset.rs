@@ -32,7 +32,9 @@ impl Reset {
         match api.delivery(&self.user, &self.id).await {
             Ok(_) => {}
             Err(error) if error.status() == Some(404) => {
-                output::note(format_args!("warning: {user} has no recent delivery of {id}; hint: check both IDs"));
+                output::note(format_args!(
+                    "warning: {user} has no recent delivery of {id}; hint: unless it was imported as finished, check both IDs"
+                ));
             }
             Err(error) => return Err(error.into()),
         }

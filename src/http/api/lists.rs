@@ -13,6 +13,7 @@ use crate::http::middleware::limits::Permit;
 use crate::http::problem::Problem;
 use crate::http::request::body::{self, BodyLimits};
 use crate::http::request::input::{self, Query};
+use crate::http::spec::openapi::schemas;
 use crate::http::state::Api;
 use crate::interfaces::{Read, ReadError};
 use crate::lists::known::{self, KnownUsers, LOOKUP_IDS_MAX};
@@ -37,12 +38,6 @@ const TOPICS: [(&str, Topic); 6] = [
     ("date_column", Topic::DateColumn),
     ("date_order", Topic::DateOrder),
 ];
-
-/// The bytes of the file. Any content type is accepted.
-#[derive(ToSchema)]
-#[schema(value_type = String, format = Binary)]
-#[expect(dead_code, reason = "it only describes the request")]
-struct ListFile(Vec<u8>);
 
 /// Either a question or the list.
 #[derive(Serialize, ToSchema)]
@@ -93,7 +88,7 @@ struct UserList<'a> {
         ("date_column" = Option<String>, Query, description = "The column of the finish dates: a header, a number from 1, or `none`."),
         ("date_order" = Option<String>, Query, description = "`day-first` or `month-first`."),
     ),
-    request_body(content = inline(ListFile), content_type = "application/octet-stream"),
+    request_body(content = inline(schemas::Octets), description = "The bytes of the file. Any content type is accepted.", content_type = "application/octet-stream"),
     responses((status = 200, description = "The list, or a question about it.", body = ListReading)),
 )]
 pub(crate) async fn read(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {

@@ -33,9 +33,7 @@ pub async fn merge(
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
     let user = input::publishes_to(&request)?;
-    let bounds = &api.limits.bounds;
-    let body =
-        body::read_json(&request, payload, body::BodyLimits { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout }).await?;
+    let body = body::read_json(&request, payload, api.limits.bounds.body()).await?;
     let from = Fields::read(&body, &["from"])?.id("from", UserId::parse)?;
     new_id(from.as_str(), UserId::parse).map_err(|must| BodyError::bad("from", must))?;
     if from == user {

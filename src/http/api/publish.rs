@@ -62,9 +62,7 @@ pub(super) const CAMPAIGN_HINT: &str = "to send one payload to many users, use a
 )]
 pub async fn publish(api: web::Data<Api>, caller: Caller, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let (user, run) = (input::publishes_to(&request)?, Run::read(&request)?);
-    let bounds = &api.limits.bounds;
-    let bound = body::BodyLimits { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout };
-    let body = body::read_json(&request, payload, bound).await?;
+    let body = body::read_json(&request, payload, api.limits.bounds.body()).await?;
     let publisher = Publisher { api: &api, caller: &caller, run, span: span_of(&request) };
     let publish = Publish::read(&body, api.window_length, &api.link_schemes);
     let notice_warnings = publish.as_ref().map_or(Vec::new(), |publish| publish.notice_warnings(&api.link_schemes));

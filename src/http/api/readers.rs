@@ -96,9 +96,7 @@ pub(crate) async fn list(api: web::Data<Api>) -> Result<HttpResponse, Problem> {
 )]
 pub(crate) async fn note(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let name = input::reader(&request)?;
-    let bounds = &api.limits.bounds;
-    let body =
-        body::read_json(&request, payload, body::BodyLimits { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout }).await?;
+    let body = body::read_json(&request, payload, api.limits.bounds.body()).await?;
     let fields = Fields::read(&body, &["cursor"])?;
     let bad = |problem: Problem| problem.field("cursor");
     let text = fields.text("cursor")?.ok_or_else(|| bad(Problem::new(Code::BadRequest, "`cursor` is required")))?;

@@ -95,8 +95,7 @@ pub async fn put(
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
     let expected = expected_revisions(&request)?;
-    let limits = body::BodyLimits { max_bytes: api.limits.bounds.body_max_bytes, timeout: api.limits.bounds.body_timeout };
-    let mut settings = settings::read(&body::read_json(&request, payload, limits).await?)?;
+    let mut settings = settings::read(&body::read_json(&request, payload, api.limits.bounds.body()).await?)?;
     let stored = campaigns.team_settings().await?.retention.map_or(Millis(0), |retention| retention.period);
     settings.retention.take_if(|retention| retention.period == stored);
     if let Some(retention) = settings.retention {

@@ -223,6 +223,5 @@ pub(super) async fn query(api: &Api, user: &UserId, about: fn(UserId) -> Targeti
 }
 
 async fn read(api: &Api, request: &HttpRequest, payload: web::Payload) -> Result<Bytes, Problem> {
-    let bounds = &api.limits.bounds;
-    body::read_json(request, payload, body::BodyLimits { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout }).await
+    body::read_json(request, payload, api.limits.bounds.body()).await
 }

@@ -253,10 +253,8 @@ pub(crate) async fn reset(
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
     let (user, id) = (input::user(&request)?, input::engagement(&request)?);
-    let bounds = &api.limits.bounds;
-    let bound = body::BodyLimits { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout };
     // This route has no fields. Reject any that are sent, because the caller expects them to have an effect.
-    Fields::read(&body::read_json_or_nothing(&request, payload, bound).await?, &[])?;
+    Fields::read(&body::read_json_or_nothing(&request, payload, api.limits.bounds.body()).await?, &[])?;
     // A reset also withdraws, and an editor must not withdraw what the backend has published.
     if caller.role == Role::Editor {
         match campaigns.settings(&id).await {
@@ -289,10 +287,7 @@ pub(crate) async fn reset(
 )]
 pub(crate) async fn sign_out(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let user = input::publishes_to(&request)?;
-    let bounds = &api.limits.bounds;
-    let body =
-        body::read_json_or_nothing(&request, payload, body::BodyLimits { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout })
-            .await?;
+    let body = body::read_json_or_nothing(&request, payload, api.limits.bounds.body()).await?;
     let fields = Fields::read(&body, &["before"])?;
     let now = clock::cluster_ms();
     let before = match fields.integer("before", SIGN_OUT_BEFORE)?.map(i64::cast_unsigned) {

@@ -245,8 +245,7 @@ pub async fn put(
 }
 
 async fn read(api: &Api, request: &HttpRequest, payload: web::Payload) -> Result<bytes::Bytes, Problem> {
-    let bounds = &api.limits.bounds;
-    body::read_json(request, payload, body::BodyLimits { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout }).await
+    body::read_json(request, payload, api.limits.bounds.body()).await
 }
 
 /// Fields accepted in a webhook request body.

@@ -86,8 +86,7 @@ pub(crate) struct SsoSignOut {
     ),
 )]
 pub(crate) async fn sign_out(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
-    let limits = body::BodyLimits { max_bytes: api.limits.bounds.body_max_bytes, timeout: api.limits.bounds.body_timeout };
-    let body = body::read_json(&request, payload, limits).await?;
+    let body = body::read_json(&request, payload, api.limits.bounds.body()).await?;
     let name = Fields::read(&body, &["name"])?.text("name")?.unwrap_or_default().trim().to_owned();
     if !(1..=NAME_MAX_BYTES).contains(&name.len()) || name.contains(char::is_control) {
         return Err(BodyError::bad("name", "must be an email address, or a name from the audit log").into());

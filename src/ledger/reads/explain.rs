@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::recollect::{self, Encounter};
+use super::evidence::{self, Milestone};
 use super::views;
 use crate::ledger::campaign::registry::{Presence, StoredCampaign};
 use crate::ledger::campaign::{Audience, Campaign, CampaignEnd, CampaignState};
@@ -90,7 +90,12 @@ impl Ledger {
     /// Explains every campaign that is not deleted, newest first.
     pub(crate) fn explain(&self, id: &UserId, at: LedgerTime) -> Vec<Explanation> {
         let user = self.user_with_campaign_changes(id).unwrap_or_default();
-        let inquiry = Inquiry { ledger: self, user: &user, subject: Subject::of(id, &user, &self.campaigns, at, self.settings.version) };
+        let mut subject = Subject::of(id, &user, &self.campaigns, at, self.settings.version);
+        if subject.presence == Presence::Offline {
+            // The tags of the last token are kept for a while, but the next token decides.
+            subject.tags = None;
+        }
+        let inquiry = Inquiry { ledger: self, user: &user, subject };
         let mut all: Vec<&StoredCampaign> = self.campaigns.by_id.values().filter(|stored| !stored.snapshot.campaign.is_deleted()).collect();
         all.sort_by_key(|stored| Reverse(stored.snapshot.campaign.number));
         let explain = |stored: &StoredCampaign| {
@@ -160,12 +165,12 @@ impl Inquiry<'_> {
         if !campaign.keeps_user_state() {
             return Some("Who saw it is no longer stored, but any answers are among the user's responses".to_owned());
         }
-        let past = match Encounter::furthest(self.user, campaign) {
-            Some(Encounter::Completed(at)) => return Some(format!("The user completed it {} ago", self.since(at))),
-            Some(Encounter::Dismissed(at)) => return Some(format!("The user dismissed it {} ago", self.since(at))),
-            Some(Encounter::Undone) => "The user saw it, and the result was then reset or deleted",
-            Some(Encounter::Seen) => "The user saw it, but did not finish it",
-            Some(Encounter::Offered) => "It was offered to the user, but no device showed it",
+        let past = match Milestone::furthest(self.user, campaign) {
+            Some(Milestone::Completed(at)) => return Some(format!("The user completed it {} ago", self.since(at))),
+            Some(Milestone::Dismissed(at)) => return Some(format!("The user dismissed it {} ago", self.since(at))),
+            Some(Milestone::Undone) => "The user saw it, and the result was then reset or deleted",
+            Some(Milestone::Seen) => "The user saw it, but did not finish it",
+            Some(Milestone::Offered) => "It was offered to the user, but no device showed it",
             None if campaign.state(self.subject.at) != CampaignState::Ended => return None,
             None if experiments::is_in_control(&self.user.participations, campaign) => "The user was in the control group",
             None if campaign.spec().engagement.is_forever => "The user did not see it, or its record was reset",
@@ -177,7 +182,7 @@ impl Inquiry<'_> {
     /// Describes an offline user whom nothing else excludes.
     fn offline(&self, campaign: &Campaign) -> Finding {
         let mut detail = self.unchecked_audience(campaign).unwrap_or_else(|| "the user is not connected".to_owned());
-        let connected_since = recollect::connected_since(self.user);
+        let connected_since = evidence::connected_since(self.user);
         let active_at = self.user.targeting().and_then(Targeting::last_active_at);
         if let Some(at) = active_at.filter(|_| active_at > connected_since) {
             detail += &format!(". The user last connected or caused an event at most {} ago", self.since(at));

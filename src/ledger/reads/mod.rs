@@ -7,7 +7,7 @@ mod inspect;
 mod views;
 mod responses;
 mod quiet;
-mod recollect;
+mod evidence;
 pub(crate) mod past;
 pub(crate) mod export;
 pub(crate) mod search;

@@ -35,10 +35,12 @@ impl Column<'_> {
 
     /// Whether the column seems to hold dates, readable or not.
     pub(super) fn has_dates(&self, now_ms: u64) -> bool {
-        if self.cells.is_empty() {
-            // An empty `completed_at` means that no user in this export has finished.
-            let plain = headings::plain(self.name);
-            return self.names_finish_date() && (plain.contains("complet") || plain.contains("finish"));
+        let plain = headings::plain(self.name);
+        let names_completion = self.names_finish_date() && (plain.contains("complet") || plain.contains("finish"));
+        let names_day = ["at", "on", "date"].iter().any(|end| plain.ends_with(end)) && !plain.ends_with("completion");
+        // A `completed_at` without any date, but perhaps with `NULL`, means that no user in this export has finished.
+        if names_completion && (names_day || self.cells.is_empty()) {
+            return true;
         }
         let with_digits = self.cells.iter().copied().filter(|cell| cell.contains(|c: char| c.is_ascii_digit()) && !cell.contains('@'));
         let sample: Vec<&str> = with_digits.take(SAMPLE_CELLS).collect();

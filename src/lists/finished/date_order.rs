@@ -46,6 +46,25 @@ pub(super) fn find_half_converted<'a>(cells: &[&'a str]) -> Option<&'a str> {
     (!is_contradicted && DateOrder::detect(cells) == Ok(DateOrder::MonthFirst)).then_some(example)
 }
 
+/// Returns a date such as `12.25.2026`, unless another one proves that the dates with points start with the day.
+pub(super) fn find_month_first_with_points<'a>(cells: &[&'a str]) -> Option<&'a str> {
+    find_disproof(cells, POINT, DateOrder::DayFirst)
+}
+
+/// Returns a date with slashes or dashes that cannot have this order, unless another one proves the order.
+pub(super) fn find_other_order<'a>(cells: &[&'a str], order: DateOrder) -> Option<&'a str> {
+    find_disproof(cells, SLASH_OR_DASH, order)
+}
+
+fn find_disproof<'a>(cells: &[&'a str], separators: &[char], order: DateOrder) -> Option<&'a str> {
+    let other = match order {
+        DateOrder::DayFirst => DateOrder::MonthFirst,
+        DateOrder::MonthFirst => DateOrder::DayFirst,
+    };
+    let example = find_evidence(cells, separators, Evidence::Proves(other))?;
+    find_evidence(cells, separators, Evidence::Proves(order)).is_none().then_some(example)
+}
+
 /// Changes `03.05.2026` back to `03/05/2026`. Other cells keep their meaning.
 pub(super) fn with_slashes(cell: &str) -> String {
     match YearLast::split(&without_weekday(cell)) {

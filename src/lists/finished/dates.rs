@@ -2,11 +2,11 @@
 
 use std::collections::HashMap;
 
-use super::date_order::{DateOrder, find_half_converted, with_slashes};
+use super::date_order::{DateOrder, find_half_converted, find_month_first_with_points, find_other_order, with_slashes};
 use super::past_time::past_time;
 use crate::lists::columns::{self, Column};
 use crate::lists::question::Choice;
-use crate::lists::{Entry, ListError, Question, Rejection, Report, Table, Topic, headings, quoted};
+use crate::lists::{ListError, Question, Rejection, Report, Table, Topic, UserRow, cells, headings, quoted};
 use crate::util::clock;
 
 const NO_DATES: &str = "none";
@@ -16,7 +16,7 @@ enum DateFormat {
     /// Dates with slashes or dashes have this order. Dates with points start with the day.
     AsWritten(DateOrder),
     /// Dates with points start with the month too.
-    HalfConverted,
+    AlwaysMonthFirst,
 }
 
 /// Returns the chosen column, or else the only column of dates if its header names the finish date. Asks if there are
@@ -68,17 +68,17 @@ pub(super) fn read_column(
     order: Option<DateOrder>,
     now_ms: u64,
     report: &mut Report,
-) -> Result<(Vec<Entry>, Vec<Rejection>), ListError> {
+) -> Result<(Vec<UserRow>, Vec<Rejection>), ListError> {
     let format = find_format(column, order)?;
-    let (mut entries, mut rejected): (Vec<Entry>, Vec<Rejection>) = (Vec::new(), Vec::new());
-    let mut entry_by_user: HashMap<&str, usize> = HashMap::new();
+    let (mut user_rows, mut rejected): (Vec<UserRow>, Vec<Rejection>) = (Vec::new(), Vec::new());
+    let mut position_by_user: HashMap<&str, usize> = HashMap::new();
     for (index, row) in table.rows.iter().enumerate() {
         let (user, cell) = (table.id(row), row.cell(column.index));
         let time = match format {
-            // Exports leave the cell empty for users who have not finished.
-            _ if cell.is_empty() => Err("no date, so this user may not have finished".to_owned()),
+            // Exports leave the cell empty or write `NULL` for users who have not finished.
+            _ if cell.is_empty() || cells::is_placeholder(cell) => Err("no date, so this user may not have finished".to_owned()),
             DateFormat::AsWritten(order) => past_time(cell, order, now_ms),
-            DateFormat::HalfConverted => past_time(&with_slashes(cell), DateOrder::MonthFirst, now_ms),
+            DateFormat::AlwaysMonthFirst => past_time(&with_slashes(cell), DateOrder::MonthFirst, now_ms),
         };
         let at = match time {
             Ok(at) => at,
@@ -88,34 +88,57 @@ pub(super) fn read_column(
                 continue;
             }
         };
-        if entries.is_empty() {
+        if user_rows.is_empty() {
             report.notes.push(format!("read dates from {column}: {} is {}", quoted(cell), clock::rfc3339(at)));
         }
-        let position = *entry_by_user.entry(user).or_insert(entries.len());
-        match entries.get_mut(position) {
-            Some(entry) => entry.at = entry.at.max(Some(at)),
-            None => entries.push(Entry { row: index, at: Some(at) }),
+        let position = *position_by_user.entry(user).or_insert(user_rows.len());
+        match user_rows.get_mut(position) {
+            Some(earlier) if earlier.at < Some(at) => *earlier = UserRow { row: index, at: Some(at) },
+            Some(_) => {}
+            None => user_rows.push(UserRow { row: index, at: Some(at) }),
         }
     }
-    Ok((entries, rejected))
+    Ok((user_rows, rejected))
 }
 
-fn find_format(column: &Column<'_>, order: Option<DateOrder>) -> Result<DateFormat, Question> {
-    let question = |text: String| {
-        Question::new(Topic::DateOrder, text, vec![Choice::new("day-first", "Day first"), Choice::new("month-first", "Month first")])
-    };
-    match (find_half_converted(&column.cells), order) {
-        (Some(cell), None) => Err(question(format!(
-            "cannot tell whether the day or the month comes first in {}: the other dates start with the month, and a spreadsheet \
-             may have changed its slashes to points",
-            quoted(cell)
-        ))),
-        // The order then only applies to the dates with points.
-        (Some(_), Some(DateOrder::DayFirst)) => Ok(DateFormat::AsWritten(DateOrder::MonthFirst)),
-        (Some(_), Some(DateOrder::MonthFirst)) => Ok(DateFormat::HalfConverted),
-        (None, Some(order)) => Ok(DateFormat::AsWritten(order)),
-        (None, None) => DateOrder::detect(&column.cells).map(DateFormat::AsWritten).map_err(|cell| {
-            question(format!("the dates are ambiguous: cannot tell whether the day or the month comes first, as in {}", quoted(cell)))
-        }),
+fn find_format(column: &Column<'_>, order: Option<DateOrder>) -> Result<DateFormat, ListError> {
+    if let Some(cell) = find_month_first_with_points(&column.cells) {
+        return match order {
+            None => Err(order_question(format!("dates with points usually start with the day, but {} does not", quoted(cell)))),
+            Some(DateOrder::DayFirst) => Err(wrong_order(cell)),
+            Some(DateOrder::MonthFirst) => Ok(DateFormat::AlwaysMonthFirst),
+        };
     }
+    if let Some(cell) = find_half_converted(&column.cells) {
+        return match order {
+            None => Err(order_question(format!(
+                "cannot tell whether the day or the month comes first in {}: the other dates start with the month, and a \
+                 spreadsheet may have changed its slashes to points",
+                quoted(cell)
+            ))),
+            // The order then only applies to the dates with points.
+            Some(DateOrder::DayFirst) => Ok(DateFormat::AsWritten(DateOrder::MonthFirst)),
+            Some(DateOrder::MonthFirst) => Ok(DateFormat::AlwaysMonthFirst),
+        };
+    }
+    let Some(order) = order else {
+        return DateOrder::detect(&column.cells).map(DateFormat::AsWritten).map_err(|cell| {
+            order_question(format!("the dates are ambiguous: cannot tell whether the day or the month comes first, as in {}", quoted(cell)))
+        });
+    };
+    match find_other_order(&column.cells, order) {
+        Some(cell) => Err(wrong_order(cell)),
+        None => Ok(DateFormat::AsWritten(order)),
+    }
+}
+
+fn order_question(text: String) -> ListError {
+    Question::new(Topic::DateOrder, text, vec![Choice::new("day-first", "Day first"), Choice::new("month-first", "Month first")]).into()
+}
+
+fn wrong_order(cell: &str) -> ListError {
+    ListError::Invalid(format!(
+        "the date {} cannot have the chosen order; hint: choose the other order, or correct that date",
+        quoted(cell)
+    ))
 }

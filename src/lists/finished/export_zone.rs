@@ -5,7 +5,7 @@
 
 use jiff::tz::{Offset, TimeZone};
 
-use crate::util::input::time_syntax::{TimeFields, not_a_time};
+use crate::util::input::time_syntax::{SHARED_ABBREVIATIONS, TimeFields, not_a_time};
 use crate::util::input::{InputError, time};
 
 /// Offsets in minutes, with their abbreviations.
@@ -37,8 +37,6 @@ const ABBREVIATIONS: [(i32, &[&str]); 26] = [
     (720, &["nzst"]),
     (780, &["nzdt"]),
 ];
-/// Abbreviations that other zones use too. For example, CST is also the time of China.
-const SHARED_ABBREVIATIONS: [&str; 4] = ["ast", "bst", "cst", "ist"];
 /// Abbreviations whose offset depends on the season.
 const REGIONS: [(&str, &str); 4] =
     [("et", "America/New_York"), ("ct", "America/Chicago"), ("mt", "America/Denver"), ("pt", "America/Los_Angeles")];

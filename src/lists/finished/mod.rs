@@ -1,6 +1,5 @@
 //! Reads who finished a campaign in another tool, and when.
 
-mod filter;
 mod status;
 mod date_order;
 mod export_zone;
@@ -11,9 +10,8 @@ mod dates;
 mod tests;
 
 pub(crate) use self::date_order::DateOrder;
-pub(super) use self::filter::select_rows;
 use super::text::Text;
-use super::{Answers, Entry, ListError, Rejection, Report, Table};
+use super::{Answers, ListError, Rejection, Report, Table, UserRow};
 
 /// Returns the users with their dates, and the rows without a valid date.
 pub(super) fn read(
@@ -22,7 +20,7 @@ pub(super) fn read(
     answers: &Answers,
     now_ms: u64,
     report: &mut Report,
-) -> Result<(Vec<Entry>, Vec<Rejection>), ListError> {
+) -> Result<(Vec<UserRow>, Vec<Rejection>), ListError> {
     let columns = table.other_columns();
     if !answers.uses_all_rows {
         status::check(table, &columns, text, &answers.filters, now_ms)?;

@@ -6,11 +6,11 @@
 
 use std::collections::HashMap;
 
-use super::filter::{self, ANY_VALUE};
 use crate::lists::columns::Column;
+use crate::lists::filter::{self, ANY_VALUE};
 use crate::lists::question::Choice;
 use crate::lists::text::Text;
-use crate::lists::{ListError, Question, Table, Topic, headings, quoted};
+use crate::lists::{ListError, Question, Table, Topic, cells, headings, quoted};
 
 /// A column with more distinct values is only a status if its header says so.
 const FEW_VALUES_MAX: usize = 10;
@@ -25,12 +25,17 @@ const FINISH_STEMS: [&str; 10] =
 /// Further words in the header of a status.
 const STATUS_HEADER_WORDS: [&str; 11] =
     ["status", "statut", "estado", "stato", "event", "ereignis", "action", "outcome", "progress", "step", "steps"];
+/// Words in the header of a flag that is set for users who did not finish.
+const UNFINISHED_HEADER_WORDS: [&str; 4] = ["partial", "incomplete", "unfinished", "abandoned"];
 /// The last words of headers such as `event_id`, whose column is no status.
 const OTHER_HEADER_ENDS: [&str; 9] = ["id", "uuid", "key", "at", "by", "time", "date", "timestamp", "properties"];
+/// The first words of headers such as `time_to_complete`, whose column is no status.
+const DURATION_WORDS: [&str; 4] = ["time", "duration", "seconds", "minutes"];
 /// Headers of a column that says which campaign a row is about. They may end in `name` or `id`.
 const CAMPAIGN_HEADERS: [&str; 6] = ["tour", "flow", "guide", "survey", "checklist", "campaign"];
 /// Words in a value that mean that the user has not finished.
-const UNFINISHED_WORDS: [&str; 15] = [
+const UNFINISHED_WORDS: [&str; 16] = [
+    "never",
     "start",
     "started",
     "progress",
@@ -49,8 +54,11 @@ const UNFINISHED_WORDS: [&str; 15] = [
 ];
 /// Values that all mean that the user should not see the campaign again.
 const FINAL_VALUES: [&str; 6] = ["completed", "complete", "finished", "done", "dismissed", "skipped"];
-const YES: [&str; 12] = ["true", "t", "yes", "y", "1", "x", "ja", "wahr", "oui", "vrai", "sí", "verdadero"];
-const NO: [&str; 12] = ["false", "f", "no", "n", "0", "", "nein", "falsch", "non", "faux", "falso", "null"];
+/// The two values of a flag, as people write them and as a spreadsheet saves them in the language of its user.
+const YES: &str = "true t yes y 1 x ✓ ✔ ✅ ja oui sí sì si sim tak ano igen kyllä evet да はい 是 wahr vrai verdadero verdadeiro vero \
+    waar prawda pravda igaz sant sand sann tosi doğru истина";
+const NO: &str = "false f no n 0 ✗ ✘ ❌ null nein nee nej nei non não nie ne nem ei hayır нет いいえ 否 falsch faux falso onwaar fałsz \
+    nepravda hamis falskt falsk usann epätosi yanlış yanliş ложь";
 
 /// A column with each of its values and their numbers of rows, the most frequent first. An empty cell is a value.
 struct Values<'a> {
@@ -63,7 +71,7 @@ pub(super) fn check(table: &Table, columns: &[Column<'_>], text: &Text<'_>, filt
     let answered = filter::parse(filters, columns)?;
     let (dates, others): (Vec<&Column<'_>>, Vec<&Column<'_>>) = columns.iter().partition(|column| column.may_hold_dates(now_ms));
     let counted = others.into_iter().filter_map(|column| {
-        let values_max = if has_status_header(column) { usize::MAX } else { FEW_VALUES_MAX };
+        let values_max = if is_status_column(column) { usize::MAX } else { FEW_VALUES_MAX };
         Values::count(column, table.rows.len(), values_max)
     });
     let (mut candidates, mut others): (Vec<Values<'_>>, Vec<Values<'_>>) = counted.partition(Values::is_status);
@@ -116,18 +124,21 @@ impl<'a> Values<'a> {
 
     fn is_status(&self) -> bool {
         let names_event = |value: &str| is_unfinished(value) || short_words(value).iter().any(|word| is_about_finishing(word));
-        has_status_header(self.column) || self.counts.iter().any(|(value, _)| names_event(value))
+        is_status_column(self.column) || self.counts.iter().any(|(value, _)| names_event(value))
     }
 
     fn is_flag(&self) -> bool {
-        self.all(|value| YES.contains(&value) || NO.contains(&value)) && !self.all(|value| NO.contains(&value))
+        self.all(|value| is_yes(value) || is_no(value)) && !self.all(is_no)
     }
 
     /// Whether some rows may be of users who did not finish.
     fn is_in_doubt(&self) -> bool {
         match self.counts.as_slice() {
-            [(value, _)] => is_unfinished(value) || (has_finish_header(self.column) && self.all(|value| NO.contains(&value))),
-            _ => !self.all(|value| FINAL_VALUES.contains(&value)) && !self.all(|value| YES.contains(&value)),
+            _ if has_unfinished_header(self.column) => !self.all(is_no),
+            [(value, _)] => {
+                is_unfinished(value) || (has_finish_header(self.column) && self.all(|value| is_no(value) || cells::is_placeholder(value)))
+            }
+            _ => !self.all(|value| FINAL_VALUES.contains(&value)) && !self.all(is_yes),
         }
     }
 
@@ -150,10 +161,36 @@ fn describe_value(value: &str, count: usize) -> String {
     if value.is_empty() { format!("empty ({count})") } else { format!("{} ({count})", quoted(value)) }
 }
 
+fn is_yes(value: &str) -> bool {
+    YES.split(' ').any(|word| word == value)
+}
+
+fn is_no(value: &str) -> bool {
+    value.is_empty() || NO.split(' ').any(|word| word == value)
+}
+
+/// Whether the column is a status, however many values it has.
+fn is_status_column(column: &Column<'_>) -> bool {
+    has_status_header(column) || has_unfinished_header(column) || shows_progress(column)
+}
+
+/// Whether the column has percentages, and some users have reached 100%.
+fn shows_progress(column: &Column<'_>) -> bool {
+    let is_full = |cell: &&str| cell.starts_with("100");
+    column.cells.iter().all(|cell| cell.ends_with('%')) && column.cells.iter().any(is_full)
+}
+
 fn has_status_header(column: &Column<'_>) -> bool {
     let words = short_words(column.name);
+    if words.first().is_some_and(|first| DURATION_WORDS.contains(&first.as_str())) {
+        return false;
+    }
     let is_status_word = |word: &String| STATUS_HEADER_WORDS.contains(&word.as_str()) || is_about_finishing(word);
     words.iter().any(is_status_word) && words.last().is_some_and(|last| !OTHER_HEADER_ENDS.contains(&last.as_str()))
+}
+
+fn has_unfinished_header(column: &Column<'_>) -> bool {
+    short_words(column.name).iter().any(|word| UNFINISHED_HEADER_WORDS.contains(&word.as_str()))
 }
 
 fn has_finish_header(column: &Column<'_>) -> bool {

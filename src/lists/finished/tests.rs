@@ -48,6 +48,7 @@ fn lists_match_the_cases() {
             }
             Err(ListError::Unclear(question)) if question.topic == Topic::DateOrder => json!("ask order"),
             Err(ListError::Unclear(question)) if question.topic == Topic::DateColumn => json!("ask column"),
+            Err(ListError::Invalid(_)) => json!("error"),
             Err(error) => panic!("{case}: {error:?}"),
         };
         assert_eq!(result, case["expect"], "{case}");
@@ -71,6 +72,12 @@ fn column_that_may_be_a_status_raises_a_question() {
         ("user_id,tour_completed\nu1,true\nu2,false", "tour_completed"),
         ("user_id,tourCompleted\nu1,FALSE\nu2,FALSE", "tourCompleted"),
         ("user_id,done\nu1,x\nu2,", "done"),
+        ("user_id;Ukończono\nu1;PRAWDA\nu2;FAŁSZ", "Ukończono"),
+        ("user_id;voltooid\nu1;ja\nu2;nee", "voltooid"),
+        ("user_id,pct\nu1,100%\nu2,40%", "pct"),
+        ("user_id,completed\nu1,\\N\nu2,\\N", "completed"),
+        ("user_id,partial,submitted_at\nu1,true,2026-01-01\nu2,false,2026-01-01", "partial"),
+        ("user_id,is_incomplete\nu1,true\nu2,true", "is_incomplete"),
         ("user_id,onboarded\nu1,1\nu2,0", "onboarded"),
         ("user_id,is_admin,Status\nu1,true,a\nu2,false,b", "Status"),
         ("user_id,type\nu1,flow_completed\nu2,step_completed", "type"),
@@ -91,6 +98,10 @@ fn other_columns_stop_no_import() {
         "user_id,completed,is_admin\nu1,TRUE,true\nu2,true,false",
         "user_id,status\nu1,completed\nu2,Dismissed",
         "user_id,event,event_id,flow\nu1,flow_completed,e1,Welcome\nu2,flow_completed,e2,Welcome",
+        "user_id,discount,country\nu1,10%,NO\nu2,40%,NO",
+        "user_id,time_to_complete,completed_at\nu1,31,2026-12-03\nu2,45,2026-12-04",
+        "user_id,completion\nu1,yes\nu2,yes",
+        "user_id,partial\nu1,false\nu2,",
         "user_id,is_admin,note\nu1,false,\nu2,false,",
         "user_id,comment,email\nu1,We only started to use it last week,start@x.example\nu2,Fine,done@x.example",
     ] {
@@ -108,8 +119,37 @@ fn chosen_values_select_the_rows_and_their_dates() {
     assert_eq!(json!(users), json!([["u1", "2026-01-01T00:00:00Z"], ["u3", "2026-01-02T00:00:00Z"]]));
     assert_eq!(read(text, &[(Topic::Where, "event=*")]).unwrap().ids(), ["u1", "u2", "u3"]);
     for filter in ["event=complete", "status=completed", "completed"] {
-        assert!(matches!(read(text, &[(Topic::Where, filter)]), Err(ListError::Invalid(_))), "{filter}");
+        let filters = [(Topic::Where, "event=dismissed"), (Topic::Where, filter)];
+        assert!(matches!(read(text, &filters), Err(ListError::Invalid(_))), "{filter}");
     }
+}
+
+#[test]
+fn user_has_the_row_with_the_latest_date() {
+    let list = read("user_id,date\nu1,2026-01-01\nu1,2026-06-01\nu1,2026-03-01", &[]).unwrap();
+    assert_eq!(list.users().flat_map(|user| user.cells()).collect::<Vec<_>>(), ["u1", "2026-06-01"]);
+}
+
+#[test]
+fn date_column_without_any_date_marks_no_user() {
+    for value in ["", "NULL", "\\N", "-", "never"] {
+        let list = read(&format!("user_id,completed_at\nu1,{value}\nu2,{value}"), &[]).unwrap();
+        assert_eq!((list.ids().len(), list.rejected.len()), (0, 2), "{value}");
+    }
+}
+
+#[test]
+fn disproved_date_order_stops_the_import() {
+    let with_points = "user_id,completed_at\nu1,12.25.2026\nu2,03.04.2026";
+    assert_eq!(question(read(with_points, &[])).topic, Topic::DateOrder);
+    for text in [with_points, &with_points.replace('.', "/")] {
+        assert!(matches!(read(text, &[(Topic::DateOrder, "day-first")]), Err(ListError::Invalid(_))), "{text}");
+        let list = read(text, &[(Topic::DateOrder, "month-first")]).unwrap();
+        assert_eq!(list.users().last().unwrap().at.map(rfc3339).as_deref(), Some("2026-03-04T00:00:00Z"));
+    }
+    // Another date proves the usual order, so this one is a typing error.
+    let list = read(&format!("{with_points}\nu3,24.12.2026"), &[]).unwrap();
+    assert_eq!((list.ids().len(), list.rejected.len()), (2, 1));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Rejects conditions and built-in views that are valid, but do not mean what they say:
 //!
 //! - An object has a key twice, and only the last value counts.
-//! - A date or a number is written so that it [compares as text](super::operands).
+//! - A date or a number is written so that it [is misread](super::operands).
 //!
 //! The ledger has to keep reading what earlier releases stored, so only requests are checked. A mistake that the edited
 //! campaign or webhook already has is a warning, so that its other fields can still be edited.
@@ -100,7 +100,7 @@ fn collect_operands(part: &str, path: &str, json: &Value, mistakes: &mut Vec<Mis
         match (key.as_str(), value) {
             ("$gt" | "$gte" | "$lt" | "$lte", Value::String(operand)) => {
                 let Some(hint) = spelling_hint(operand) else { continue };
-                let must = format!("compares {value} as text, letter by letter, which selects the wrong values; hint: {hint}");
+                let must = format!("would misread {value}, and select the wrong values; hint: {hint}");
                 mistakes.push(Mistake { fault: Fault { field: path, must }, part: part.to_owned(), source: operand.clone() });
             }
             ("$and" | "$or", Value::Array(items)) => {

@@ -1,4 +1,4 @@
-//! Finds the operands of `$gt`, `$gte`, `$lt` and `$lte` that are meant as a date or a number, but compare as text.
+//! Finds the operands of `$gt`, `$gte`, `$lt` and `$lte` that are meant as a date or a number, but are read as something else.
 //!
 //! As text, `"07/17/2025"` precedes every date such as `"1999-01-01"`, and no number is ordered against `"1,000"`. The
 //! rules here leave alone what may be a name, a postal code or a version.
@@ -10,11 +10,12 @@ use std::ops::RangeInclusive;
 
 use crate::ledger::targeting::condition::instant_ms;
 use crate::ledger::targeting::number::Number;
+use crate::util::input::time_syntax::MONTHS;
 
 const YEARS: RangeInclusive<u32> = 1900..=2199;
-const MONTHS: [&str; 12] =
-    ["january", "february", "march", "april", "may", "june", "july", "august", "september", "october", "november", "december"];
 const RELATIVE_DATES: [&str; 4] = ["now", "today", "yesterday", "tomorrow"];
+const PERIODS: [&str; 5] = ["day", "week", "month", "quarter", "year"];
+const QUARTERS: [&str; 4] = ["Q1", "Q2", "Q3", "Q4"];
 const CURRENCIES: [&str; 8] = ["$", "€", "£", "¥", "₹", "USD", "EUR", "GBP"];
 const UNITS: [&str; 6] = ["%", "KB", "kB", "MB", "GB", "TB"];
 const DURATION_UNITS: [&str; 8] = ["ms", "s", "m", "h", "d", "w", "mo", "y"];
@@ -25,13 +26,43 @@ const AGE_HINT: &str = r#"for a time before now, use {"$olderThan":"30d"} or {"$
 /// Returns how to write an operand that looks like a date or a number, but is not read as one.
 pub(super) fn spelling_hint(operand: &str) -> Option<String> {
     let text = operand.trim();
-    if instant_ms(text).is_some() || Number::parse(text).is_some() {
+    if Number::parse(text).is_some() {
+        return compact_date_hint(text).or_else(|| thousands_point_hint(text));
+    }
+    if instant_ms(text).is_some() {
         return None;
     }
-    if RELATIVE_DATES.contains(&text.to_ascii_lowercase().as_str()) {
+    if is_relative_date(&text.to_ascii_lowercase()) {
         return Some(format!("{DATE_EXAMPLE}; {AGE_HINT}"));
     }
     numeric_date_hint(text).or_else(|| worded_date_hint(text)).or_else(|| number_hint(text))
+}
+
+/// Recognizes `20250717`, which is read as a number.
+fn compact_date_hint(text: &str) -> Option<String> {
+    if text.len() != "YYYYMMDD".len() || !is_digits(text) {
+        return None;
+    }
+    let date = iso_date(&text[..4], &text[4..6], &text[6..])?;
+    Some(format!("write \"{date}\", or {text} without quotes if it is a number"))
+}
+
+/// Recognizes `1.000` and `2.500`, which are thousands in many countries. A fraction would rarely end in a zero.
+fn thousands_point_hint(text: &str) -> Option<String> {
+    let (thousands, rest) = text.split_once('.')?;
+    let is_grouped = number_in(thousands, 1..=999).is_some() && rest.len() == 3 && is_digits(rest) && rest.ends_with('0');
+    is_grouped.then(|| format!("write {thousands}{rest} or {text}, without quotes"))
+}
+
+/// Whether the text is like `today`, `now-30d` or `last week`.
+fn is_relative_date(text: &str) -> bool {
+    let words: Vec<&str> = text.split(|char: char| !char.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
+    match words[..] {
+        [day] => RELATIVE_DATES.contains(&day),
+        ["last" | "next" | "this", .., period] => PERIODS.contains(&period.trim_end_matches('s')),
+        [day, offset, ..] => RELATIVE_DATES.contains(&day) && offset.starts_with(|char: char| char.is_ascii_digit()),
+        [] => false,
+    }
 }
 
 /// Recognizes dates such as `07/17/2025`, `17.7.2025 14:30` and `2025/07`.
@@ -53,7 +84,9 @@ fn numeric_date_hint(text: &str) -> Option<String> {
         _ => return None,
     };
     if spellings.is_empty() {
-        return (separator == '/' && parts.len() == 3 && parts.iter().all(|part| is_digits(part))).then(|| DATE_EXAMPLE.to_owned());
+        // `2025/26` is a season, which compares correctly.
+        let is_season = parts.len() == 2 && parts[0].len() == 4;
+        return (separator == '/' && !is_season && parts.iter().all(|part| is_digits(part))).then(|| DATE_EXAMPLE.to_owned());
     }
     let mut hint = format!("write \"{}\"", spellings.join("\" or \""));
     if !time.trim().is_empty() {
@@ -82,6 +115,7 @@ fn worded_date_hint(text: &str) -> Option<String> {
         (Some(year), Some(month), Some(day)) => iso_date(year, &month.to_string(), day)?,
         (Some(year), Some(month), None) => iso_month(year, &month.to_string())?,
         (None, Some(_), Some(_)) if words.len() == 1 => return Some(DATE_EXAMPLE.to_owned()),
+        (Some(_), None, _) if QUARTERS.iter().any(|quarter| text.starts_with(quarter)) => return Some(DATE_EXAMPLE.to_owned()),
         // The month is in another language.
         (Some(year), None, Some(day)) if !words.is_empty() && text.starts_with(day) && text.ends_with(&format!(" {year}")) => {
             return Some(DATE_EXAMPLE.to_owned());

@@ -149,6 +149,11 @@ fn escape_controls(text: &str) -> String {
     out
 }
 
+/// Returns whether a spreadsheet could read the field as a formula.
+pub(crate) fn may_be_formula(field: &str) -> bool {
+    split_formula(field).is_some()
+}
+
 /// If a field could be a formula, returns the text before its sign, the sign, and the text after it.
 fn split_formula(field: &str) -> Option<(&str, char, &str)> {
     let is_padding = |c: char| c.is_whitespace() || matches!(c, '"' | '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}');

@@ -3,7 +3,7 @@
 use super::InputError;
 use super::number::normalize;
 
-const MONTHS: [&str; 12] =
+pub(crate) const MONTHS: [&str; 12] =
     ["january", "february", "march", "april", "may", "june", "july", "august", "september", "october", "november", "december"];
 const WEEKDAYS: [&str; 7] = ["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"];
 /// Zone abbreviations, each with a zone that uses it and the offset in hours that it implies. With both, `CET` on a
@@ -28,8 +28,8 @@ const ABBREVIATIONS: [(&str, &str, Option<i32>); 18] = [
     ("aest", "Australia/Sydney", Some(10)),
     ("aedt", "Australia/Sydney", Some(11)),
 ];
-/// Abbreviations that several zones use.
-const SHARED_ABBREVIATIONS: [&str; 4] = ["ast", "bst", "cst", "ist"];
+/// Abbreviations that several zones use. For example, CST is the time of both Chicago and China.
+pub(crate) const SHARED_ABBREVIATIONS: [&str; 4] = ["ast", "bst", "cst", "ist"];
 
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct TimeFields {

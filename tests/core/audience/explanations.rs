@@ -1,9 +1,11 @@
 //! Explanations for an offline user, and for a campaign that has ended.
 
 use engage::ledger::campaign::{Audience, CampaignSpec, Change};
+use engage::ledger::model::command::Attach;
 use engage::ledger::model::engagement::Engagement;
 use engage::ledger::model::time::Millis;
 use engage::ledger::reads::explain::Cause;
+use engage::ledger::targeting::tags::Tags;
 use serde_json::json;
 
 use super::targeting::{DAY, change, explain, matching, patch, triggered};
@@ -47,6 +49,18 @@ fn token_tag_is_checked_only_while_connected() {
     assert_eq!(explain(&harness), (Cause::Offline, detail));
     put(&mut harness, CampaignSpec { audience, ..triggered(1, 0) });
     assert_eq!(explain(&harness).0, Cause::Trigger, "a certain cause comes first");
+}
+
+#[test]
+fn last_token_does_not_decide_for_an_offline_user() {
+    let mut harness = Harness::new();
+    put(&mut harness, matching(&json!({"role": {"$ne": "admin"}})));
+    harness.attach_with(Attach { tags: Tags::new([("role", "admin")]).unwrap(), ..harness.hello("phone") });
+    assert_eq!(explain(&harness).0, Cause::Audience);
+    harness.close("phone");
+    harness.advance(120_000);
+    let (cause, detail) = explain(&harness);
+    assert!(cause == Cause::Offline && detail.contains(TAGS_UNKNOWN), "{detail}");
 }
 
 #[test]

@@ -243,9 +243,15 @@ fn absent_users_are_measured() {
 fn responses_are_measured() {
     let report = run_job(&["answers", "--shards", "1", "--users", "50", "--rate", "20", "--responses", "400"], "300ms");
     assert_eq!([metric(&report, "responses"), metric(&report, "expired")], [400.0; 2]);
-    for key in
-        ["summary_first_s", "summary_repeated_s", "small_read_before_ms", "small_read_after_ms", "quiet_snapshot_mib", "store_disk_mib"]
-    {
+    for key in [
+        "summary_first_s",
+        "summary_repeated_s",
+        "small_read_before_ms",
+        "small_read_after_ms",
+        "quiet_snapshot_mib",
+        "store_disk_mib",
+        "workbook_s",
+    ] {
         assert!(metric(&report, key) > 0.0, "{key}: {report}");
     }
     assert!(metric(&report, "memory_bytes_per_response").is_finite(), "{report}");

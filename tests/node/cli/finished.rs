@@ -8,7 +8,7 @@ use crate::support::api::Api;
 use crate::support::fresh;
 use crate::support::node::{PUBLISH_KEY, READ_KEY};
 use crate::support::requests::put_campaign;
-use crate::support::runner::CommandOutput;
+use crate::support::runner::{CommandOutput, run_on_terminal};
 
 const JUNE_2024: u64 = 1_717_200_000_000;
 const DECEMBER_2024: u64 = 1_733_011_200_000;
@@ -101,6 +101,25 @@ async fn earlier_date_needs_a_decision() {
     assert_eq!([imported_at(&ann).await, imported_at(&bob).await], [Some(DECEMBER_2024), Some(JUNE_2024)]);
     mark(&id, &older, &["--earlier-dates", "replace"]).succeeds();
     assert_eq!(imported_at(&ann).await, Some(JUNE_2024));
+}
+
+#[tokio::test]
+async fn terminal_asks_until_the_list_is_clear() {
+    let id = survey();
+    let [ann, bob] = ["ann", "bob"].map(fresh);
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, format!("user_id,date,event\n{ann},01/12/2024,flow_completed\n{bob},01/12/2024,flow_started\n")).unwrap();
+    let url = common().url();
+    let arguments = ["campaign", "finished", &id, "--file", file.path().to_str().unwrap(), "--url", &url, "--key", PUBLISH_KEY];
+
+    let cancelled = run_on_terminal(&arguments, "1\n\n");
+    assert!(cancelled.code == 1 && cancelled.stdout.contains("cancelled; nothing was done"), "{}", cancelled.stdout);
+    assert_eq!(imported_at(&ann).await, None);
+
+    // Each question gets an invalid answer first.
+    let answered = run_on_terminal(&arguments, "9\n1\nboth\nday-first\n");
+    assert!(answered.code == 0 && answered.stdout.contains("not one of the numbers"), "{}", answered.stdout);
+    assert_eq!([imported_at(&ann).await, imported_at(&bob).await], [Some(DECEMBER_2024), None]);
 }
 
 #[tokio::test]

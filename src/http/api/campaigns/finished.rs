@@ -27,7 +27,7 @@ use crate::protocol::api::fields::BodyError;
 use crate::protocol::code::Code;
 use crate::services::audiences;
 use crate::services::campaigns::{CampaignError, Campaigns};
-use crate::util::clock;
+use crate::util::{clock, plural};
 
 /// How far the caller's clock may be ahead.
 const CLOCK_SKEW_MAX: Millis = Millis(1_000);
@@ -179,7 +179,7 @@ async fn count_known(api: &Api, items: &[Result<FinishedUser, BodyError>]) -> Re
 }
 
 fn backdated_warning(count: usize) -> String {
-    let users = if count == 1 { "1 user".to_owned() } else { format!("{count} users") };
+    let users = plural::count(count as u64, "user");
     format!(
         "`at` is earlier than the time that it replaced for {users}; hint: unless this is a correction, send the later times again, and set `keep_later`"
     )

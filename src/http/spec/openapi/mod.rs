@@ -139,7 +139,7 @@ impl Modify for Keys {
                 body.required = (operation.operation_id.as_deref() != Some(OPTIONAL_BODY_OPERATION)).then_some(Required::True);
                 add_problem(operation, "413", "`too_large`: the body or payload exceeds its size limit.");
             }
-            // Client routes accept any content type, because beacons send `text/plain`.
+            // Files can have any content type. So can the bodies of client routes, because beacons send `text/plain`.
             let takes_json =
                 matches!(&operation.request_body, Some(RefOr::T(body)) if !body.content.contains_key("application/octet-stream"));
             if takes_json && needs_key {

@@ -24,7 +24,12 @@ fn dates_get_their_iso_spelling() {
         ("17-Jul-25", "a date like"),
         ("17 juillet 2025", "a date like"),
         ("2025/17/07", "a date like"),
+        ("7/17", "a date like"),
+        ("Q3 2025", "a date like"),
+        ("20250717", r#""2025-07-17", or 20250717 without quotes"#),
         ("Today", "$olderThan"),
+        ("now-30d", "$olderThan"),
+        ("last 2 weeks", "$olderThan"),
     ]);
 }
 
@@ -34,6 +39,7 @@ fn numbers_get_their_plain_spelling() {
         assert_hints(&[(operand, "write 1000,")]);
     }
     assert_hints(&[
+        ("2.500", "write 2500 or 2.500,"),
         ("1,5", "write 1.5,"),
         ("0,125", "write 0.125,"),
         ("1,234.56", "write 1234.56,"),
@@ -51,9 +57,9 @@ fn numbers_get_their_plain_spelling() {
 
 #[test]
 fn operands_that_compare_correctly_are_allowed() {
-    let values = "1000|-1.5|1e6|007|2025|2025-07|2025-07-17| 2025-07-17|2025-07-17 10:00|2025-07-17T10:00:00.5+02:00|2025-07-17 10:00 UTC";
+    let values = "1000|12345678|0.500|1.125|9.90|-1.5|1e6|007|2025|2025-07|2025-07-17| 2025-07-17|2025-07-17 10:00|2025-07-17T10:00:00.5+02:00|2025-07-17 10:00 UTC";
     let texts = "|m|May|March|Müller|A100|9B|SW1A 1AA|1012 AB|114 55|12345-6789|100-0001|00-950|20-00-00|+47 123 456|09:30|2025-W29|\
-                 2025-Q3|2025/26|FY2025|INV-2025-001|2025-07-17-hotfix|Marketing 2025|user_100|5 Main Street|ann@example.com";
+                 2025-Q3|2025/26|FY2025|INV-2025-001|2025-07-17-hotfix|Marketing 2025|Last name|Now Inc|user_100|5 Main Street|ann@example.com";
     let versions = "1.9.0|v2|2.10.0-rc.1|22.04.10|2025.1.2|10.0.19045|1.250.300|1.2.3.4|2.1.0 (345)|10.0.0.1|1-2-3";
     for operand in [values, texts, versions].into_iter().flat_map(|list| list.split('|')) {
         assert_eq!(spelling_hint(operand), None, "{operand}");

@@ -41,6 +41,7 @@ pub(crate) async fn measure(
     let survey = Survey::start(&cluster, respondent_count, options.payload_bytes).await?;
     let mut run = StoreRun { cluster: &cluster, survey, respondent_count, response_count, pause: interval / 5, peak_bytes: 0, show };
     run.measure_load(report).await?;
+    run.measure_workbook(report).await?;
     if own.is_durable {
         run.measure_quiet_snapshots(report).await?;
     }
@@ -102,6 +103,15 @@ impl StoreRun<'_> {
         report.add("summary_grouped_s", "first summary by day and attribute, s", grouped.as_secs_f64());
         report.add("page_filtered_s", "page of 100 filtered by score and attribute, s", filtered.as_secs_f64());
         report.add("page_searched_s", "search for a text that no response has, s", searched.as_secs_f64());
+        Ok(())
+    }
+
+    async fn measure_workbook(&self, report: &mut Report) -> Result<(), BenchError> {
+        (self.show)(Stage::step("exporting a workbook"));
+        let before = anonymous_bytes()?;
+        let (took, peak) = self.survey.export_workbook().await?;
+        report.add("workbook_s", "export as a workbook, s", took.as_secs_f64());
+        report.add("workbook_growth_mib", "memory growth during that export, MiB", mib(peak.saturating_sub(before)));
         Ok(())
     }
 

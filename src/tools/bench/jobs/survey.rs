@@ -16,6 +16,8 @@ use serde_json::value::to_raw_value;
 use tokio::sync::oneshot;
 
 use super::absent::{PendingReply, await_reply, device, setup_rejected};
+use super::response_store::anonymous_bytes;
+use crate::client::results::WORKBOOK;
 use crate::client::{Api, ResponseSearch, SummaryQuery};
 use crate::interfaces::{Propose as _, Read as _};
 use crate::ledger::model::command::{Ack, Attach, By};
@@ -114,6 +116,17 @@ impl<'a> Survey<'a> {
             count += chunk.iter().filter(|byte| **byte == b'\n').count();
         }
         Ok((count, clock::monotonic().saturating_duration_since(started)))
+    }
+
+    /// Downloads all responses as a workbook. Returns the time taken, and the most anonymous memory seen meanwhile.
+    pub(crate) async fn export_workbook(&self) -> Result<(Duration, u64), BenchError> {
+        let started = clock::monotonic();
+        let mut body = self.api.search_responses(ID, &ResponseSearch::default(), WORKBOOK).await?;
+        let mut peak_bytes = anonymous_bytes()?;
+        while body.next().await?.is_some() {
+            peak_bytes = peak_bytes.max(anonymous_bytes()?);
+        }
+        Ok((clock::monotonic().saturating_duration_since(started), peak_bytes))
     }
 
     /// Requests a summary. Returns the number of responses in it and the time taken.

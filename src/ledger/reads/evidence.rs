@@ -10,7 +10,7 @@ use crate::ledger::user::{Settled, User};
 
 /// How far a user got with a campaign. A later variant outranks an earlier one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Encounter {
+pub(super) enum Milestone {
     Offered,
     Seen,
     /// The result was reset or deleted.
@@ -19,33 +19,33 @@ pub(super) enum Encounter {
     Completed(LedgerTime),
 }
 
-impl Encounter {
-    /// Returns the furthest encounter in any round, or `None` if no offer is recorded.
-    pub(super) fn furthest(user: &User, campaign: &Campaign) -> Option<Encounter> {
+impl Milestone {
+    /// Returns the furthest milestone in any round, or `None` if no offer is recorded.
+    pub(super) fn furthest(user: &User, campaign: &Campaign) -> Option<Milestone> {
         let open = user.buffer.of(campaign.id()).filter(|delivery| !delivery.is_test && delivery.offers > 0);
-        let open = open.map(|delivery| if delivery.is_seen() { Encounter::Seen } else { Encounter::Offered });
-        let settled = user.settled.of(campaign.id()).filter_map(|record| Encounter::of_record(&record, campaign));
-        let remembered = user.participations.get(campaign.number).result.and_then(|result| Encounter::finished(result.state, result.at));
+        let open = open.map(|delivery| if delivery.is_seen() { Milestone::Seen } else { Milestone::Offered });
+        let settled = user.settled.of(campaign.id()).filter_map(|record| Milestone::of_record(&record, campaign));
+        let remembered = user.participations.get(campaign.number).result.and_then(|result| Milestone::finished(result.state, result.at));
         open.chain(settled).chain(remembered).max()
     }
 
-    fn of_record(record: &Settled, campaign: &Campaign) -> Option<Encounter> {
-        let finished = Encounter::finished(record.state, record.times.settled_at);
+    fn of_record(record: &Settled, campaign: &Campaign) -> Option<Milestone> {
+        let finished = Milestone::finished(record.state, record.times.settled_at);
         // Records of the oldest rules do not store whether the delivery was seen.
         let Some(past) = record.campaign_delivery else { return finished.filter(|_| record.is_of_campaign) };
         if past.campaign_number != campaign.number {
             return None;
         }
         if record.state == State::Withdrawn && past.was_seen && matches!(record.reason, Some(Reason::Reset | Reason::ResponseDeleted)) {
-            return Some(Encounter::Undone);
+            return Some(Milestone::Undone);
         }
-        finished.or(past.was_seen.then_some(Encounter::Seen)).or(past.was_offered.then_some(Encounter::Offered))
+        finished.or(past.was_seen.then_some(Milestone::Seen)).or(past.was_offered.then_some(Milestone::Offered))
     }
 
-    fn finished(state: State, at: LedgerTime) -> Option<Encounter> {
+    fn finished(state: State, at: LedgerTime) -> Option<Milestone> {
         match state {
-            State::Completed => Some(Encounter::Completed(at)),
-            State::Dismissed => Some(Encounter::Dismissed(at)),
+            State::Completed => Some(Milestone::Completed(at)),
+            State::Dismissed => Some(Milestone::Dismissed(at)),
             _ => None,
         }
     }

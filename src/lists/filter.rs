@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::lists::columns::{self, Column};
-use crate::lists::rows::Row;
-use crate::lists::text::Text;
-use crate::lists::{ListError, Report, Table, count, quoted};
+use super::columns::{self, Column};
+use super::rows::Row;
+use super::text::Text;
+use super::{ListError, Report, Table, count, quoted};
 
 /// The value that every cell matches.
 pub(super) const ANY_VALUE: &str = "*";
@@ -33,14 +33,19 @@ pub(super) fn parse<'a>(filters: &'a [String], columns: &[Column<'_>]) -> Result
 }
 
 /// Removes the rows that the filters do not select.
-pub(in crate::lists) fn select_rows(table: &mut Table, text: &Text<'_>, filters: &[String], report: &mut Report) -> Result<(), ListError> {
+pub(super) fn select_rows(table: &mut Table, text: &Text<'_>, filters: &[String], report: &mut Report) -> Result<(), ListError> {
     if filters.is_empty() || table.rows.is_empty() {
         return Ok(());
     }
     let mut values = parse(filters, &table.other_columns())?;
     values.retain(|_, values| !values.contains(&ANY_VALUE));
-    for column in values.keys() {
+    for (column, chosen) in &values {
         table.rows.iter().try_for_each(|row| text.check(row.line, row.cell(*column)))?;
+        // A mistyped value would leave its users out.
+        if let Some(value) = chosen.iter().find(|value| !table.rows.iter().any(|row| is_same(row.cell(*column), value))) {
+            let (value, name) = (quoted(value), quoted(&table.names[*column]));
+            return Err(ListError::Invalid(format!("no row has {value} in the column {name}; hint: check its spelling, or leave it out")));
+        }
     }
     let is_selected = |row: &Row| values.iter().all(|(column, values)| values.iter().any(|value| is_same(row.cell(*column), value)));
     let row_count = table.rows.len();
@@ -50,7 +55,7 @@ pub(in crate::lists) fn select_rows(table: &mut Table, text: &Text<'_>, filters:
         return Err(ListError::Invalid(format!("no row has the chosen values: {}", filters.join(", "))));
     }
     if table.rows.len() < row_count {
-        report.notes.push(format!("left out {} without the chosen values", count(row_count - table.rows.len(), "row")));
+        report.notes.push(format!("left out {} without the chosen values", count((row_count - table.rows.len()) as u64, "row")));
     }
     Ok(())
 }
