@@ -1,1 +1,0 @@
-import{TemplateGallery as e}from"./TemplateGallery-DBf0eqwr.js";import{At as t,Yr as n}from"./index-BwOUJXiq.js";var r=n();function i(){return r.jsx(t,{title:`New campaign`,description:`Choose a template. You can change everything before you launch it.`,children:r.jsx(e,{})})}export{i as default};

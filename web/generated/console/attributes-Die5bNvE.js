@@ -1,1 +1,0 @@
-import{Tr as e,ir as t,rr as n}from"./index-BwOUJXiq.js";var r=e({queryKey:[`attributes`],queryFn:({signal:e})=>t(n.GET(`/v1/attributes`,{signal:e})),staleTime:6e4});export{r as t};

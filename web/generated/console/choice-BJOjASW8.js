@@ -1,1 +1,0 @@
-import{cr as e,f as t,or as n,sr as r}from"./index-BwOUJXiq.js";var i=e=>`${n}record-${e}`,a=({path:t,name:n})=>e(i(t),n);function o(e,n){let a=t(e).filter(e=>e.path===n);return a.find(({name:e})=>e===r(i(n)))??a[0]??null}export{o as n,a as t};

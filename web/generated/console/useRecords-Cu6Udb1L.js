@@ -1,1 +1,0 @@
-import{r}from"./rolldown-runtime-BLXQ4ufn.js";import{$n as t,Xr as n,f as e,h as i,p as a}from"./index-BwOUJXiq.js";var o=r(n(),1);function s(){return o.useSyncExternalStore(i,a),e(t().name)}export{s as t};
