@@ -19,9 +19,8 @@ import {
 import { Member } from "./lib/crowd.mjs";
 import { choose, press, type } from "./lib/keyboard.mjs";
 import { startNode } from "./lib/node.mjs";
-import { DEADLINE_MS } from "./lib/wait.mjs";
 import { COLLEAGUE_KEY } from "./lib/tokens.mjs";
-import { until } from "./lib/wait.mjs";
+import { DEADLINE_MS, until } from "./lib/wait.mjs";
 
 const TOAST = { kind: "toast", title: "Hello" };
 
