@@ -80,15 +80,15 @@ struct UserList<'a> {
 #[utoipa::path(
     post, path = "/v1/lists/read", tag = "campaigns", operation_id = "readList",
     params(
-        ("purpose" = Option<String>, Query, description = "`ids`, the default, reads only the IDs. `merge` reads all cells. `finished` reads who finished, and when."),
+        ("purpose" = Option<String>, Query, description = "`ids`, the default, reads only the IDs. `merge` reads all cells. `finished` reads who finished, and when.", pattern = "^(ids|merge|finished)$"),
         ("encoding" = Option<String>, Query, description = "The encoding of a file without a byte order mark, such as `windows-1252`. Defaults to UTF-8."),
         ("column" = Option<String>, Query, description = "The column of the IDs: a header, a number from 1, or `all`."),
-        ("unclear_rows" = Option<String>, Query, description = "`skip` or `keep` the rows that may not be users."),
+        ("unclear_rows" = Option<String>, Query, description = "`skip` or `keep` the rows that may not be users.", pattern = "^(skip|keep)$"),
         ("where" = Option<String>, Query, description = "One `COLUMN=VALUE` per line. A row is used if it has one of the values in each of these columns. `*` is any value."),
         ("date_column" = Option<String>, Query, description = "The column of the finish dates: a header, a number from 1, or `none`."),
-        ("date_order" = Option<String>, Query, description = "`day-first` or `month-first`."),
+        ("date_order" = Option<String>, Query, description = "`day-first` or `month-first`.", pattern = "^(day-first|month-first)$"),
     ),
-    request_body(content = inline(schemas::Octets), description = "The bytes of the file. Any content type is accepted.", content_type = "application/octet-stream"),
+    request_body(content = inline(schemas::Octets), description = "The bytes of the file. Any content type is accepted.", content_type = "application/octet-stream", example = json!("user_id,plan\nann,pro\nbob,free\n")),
     responses((status = 200, description = "The list, or a question about it.", body = ListReading)),
 )]
 pub(crate) async fn read(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
