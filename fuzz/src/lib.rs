@@ -14,6 +14,7 @@ pub mod ledger;
 pub mod util {
     pub mod blocking;
     pub mod clock;
+    pub mod input;
     pub mod json_text;
     pub mod rng;
     pub mod throttle;
