@@ -29,7 +29,10 @@ export const report = ({ code, message }) => emit("error", { code, message });
 export function observe(engage) {
   client = engage;
   const describe = ({ id, nextStep, data, payload }) => ({ id, step: nextStep, data, payload });
-  engage.on("state", ({ name }) => emit("state", { state: STATES[name] }));
+  const reportState = ({ name }) => emit("state", { state: STATES[name] });
+  // On a busy machine, the client can connect before React runs the effect that calls this function.
+  reportState(engage.state);
+  engage.on("state", reportState);
   engage.on("offer", (delivery) => {
     deliveries.set(delivery.id, delivery);
     emit("show", describe(delivery));

@@ -4,7 +4,7 @@
 import { addEventListener as onNetworkChange } from "@react-native-community/netinfo";
 import { failure } from "../../js/src/platform/error.ts";
 import { isRefusal } from "../../js/src/connection/machine.ts";
-import type { Engage, EngageError } from "../../js/src/types.ts";
+import type { Engage, EngageError, State } from "../../js/src/types.ts";
 
 /** A restarting node or a change of network causes fewer failed attempts in a row. */
 const FAILURES_TO_REPORT = 5;
@@ -21,7 +21,7 @@ export function reportConnectionErrors(engage: Engage, report: (error: EngageErr
   let isOnline = true;
   let failures = 0;
   /** The URL of the attempt in progress. */
-  let url = engage.state.name === "connecting" ? engage.state.url : undefined;
+  let url: string | undefined;
 
   const stopNetwork = onNetworkChange(({ isConnected }) => {
     isOnline = isConnected !== false;
@@ -33,7 +33,7 @@ export function reportConnectionErrors(engage: Engage, report: (error: EngageErr
     if (!isRenewable) report(error);
   });
 
-  const stopState = engage.on("state", (state) => {
+  const onState = (state: State): void => {
     if (state.name === "open") failures = 0;
     // The client itself reports `no_token`, and `hidden` is not a failure.
     else if (state.name === "waiting" && url && isOnline && state.code !== "no_token" && state.code !== "hidden") {
@@ -43,7 +43,10 @@ export function reportConnectionErrors(engage: Engage, report: (error: EngageErr
       report(failure(state.code, `the client has closed: ${state.reason}`));
     }
     url = state.name === "connecting" ? state.url : undefined;
-  });
+  };
+  const stopState = engage.on("state", onState);
+  // The client may have closed before React ran this effect.
+  onState(engage.state);
 
   return () => {
     stopNetwork();

@@ -5,6 +5,7 @@
 import { addEventListener as onNetworkChange } from "@react-native-community/netinfo";
 import { AppState, Keyboard } from "react-native";
 import type { ViewClient } from "../../js/src/deliveries/for-views.ts";
+import type { State } from "../../js/src/types.ts";
 
 /** Returns a function that stops following the app. */
 export function followLifecycle(engage: ViewClient): () => void {
@@ -19,9 +20,12 @@ export function followLifecycle(engage: ViewClient): () => void {
   });
 
   // An app that starts in the background gets one attempt to send its stored outbox.
-  const stopState = engage.on("state", ({ name }) => {
+  const onState = ({ name }: State): void => {
     if (isInBackground() && (name === "open" || name === "waiting") && !isDisconnected()) engage.disconnect();
-  });
+  };
+  const stopState = engage.on("state", onState);
+  // The attempt may have ended before React ran this effect.
+  onState(engage.state);
 
   // NetInfo first reports the current network. After a change, the socket is dead but may not fail for a minute.
   const stopNetwork = onNetworkChange(({ type, isConnected }) => {

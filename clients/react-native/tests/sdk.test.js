@@ -4,7 +4,7 @@ import { AppState, Dimensions, Keyboard, Linking, Platform } from "react-native"
 import { app, changeNetwork, focusAppField, node, pressBack, proxy, setAppState, setKeyboard, tap, token, until } from "./app.js";
 import { chromium, WebView } from "./chromium-webview.js";
 // This import comes last, because app.js replaces the native modules that the SDK loads.
-import { EngageProvider } from "../dist/index.js";
+import { EngageProvider, useEngage } from "../dist/index.js";
 
 const SURVEY = {
   kind: "survey",
@@ -512,6 +512,19 @@ test("the headless API gets custom payloads by context and tracked events", asyn
   const [delivery] = await until("the offer", () => app.deliveries.length > 0 && app.deliveries);
   expect(delivery.payload).toEqual({ kind: "coach-mark" });
   expect(await delivery.shown()).toMatchObject({ state: "completed", yours: true });
+});
+
+test("an app in the background disconnects although React renders only after the client has connected", async () => {
+  AppState.currentState = "background";
+  const { Probe } = app;
+  app.Probe = () => {
+    const engage = useEngage();
+    // Suspending holds back the provider's effects, as a busy JavaScript thread does. The placeholder has no URL.
+    if (engage.state.name === "connecting" && engage.state.url) throw engage.ready();
+    return Probe();
+  };
+  app.render();
+  await until("the client has disconnected", () => app.engage?.state.code === "hidden");
 });
 
 test("a new network replaces the connection, and an app that starts in the background disconnects", async () => {
