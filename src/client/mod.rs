@@ -80,7 +80,7 @@ pub use raw::{Answer, Verb};
 pub use results::{
     QuestionProgress, QuestionSummary, ResponseExport, ResponseSearch, ResponsesQuery, Summary, SummaryGroup, SummaryQuery, TimeRange,
 };
-pub use revisions::{CampaignDefinition, CampaignRevision, PutCondition, SaveOptions};
+pub use revisions::{AppliedCampaign, CampaignDefinition, CampaignRevision, PutCondition, SaveOptions};
 pub use settings::{Cap, TeamSettings};
 pub use stream::EventStream;
 pub use targeting::{CampaignExplanation, Track, Tracked, UserAttributes};

@@ -29,6 +29,16 @@ pub struct CampaignRevision {
     pub definition: Box<RawValue>,
 }
 
+/// What a cluster records about a campaign's file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[non_exhaustive]
+pub struct AppliedCampaign {
+    /// The revision that [`Api::apply_campaign`] last saved or matched. `None` if there is none.
+    pub revision: Option<u64>,
+    /// Whether a campaign with this ID was deleted or evicted, even if another one has replaced it.
+    pub deleted: bool,
+}
+
 /// The state that a campaign must be in for a PUT to apply.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum PutCondition {
@@ -91,8 +101,29 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`]. Codes include `precondition_failed` and `different_engagement`.
     pub async fn save_campaign(&self, id: &str, definition: &RawValue, options: &SaveOptions) -> Result<CampaignStatus, ApiError> {
-        let request = self.request(Method::PUT, &(path(id) + if options.dry_run { "?dry_run=true" } else { "" })).json(definition);
-        self.one_campaign(match &options.condition {
+        self.put_definition(&(path(id) + if options.dry_run { "?dry_run=true" } else { "" }), definition, &options.condition).await
+    }
+
+    /// Saves a campaign from its file, and records the resulting revision as the applied one, even if nothing changes.
+    /// It does not check for conflicts.
+    ///
+    /// # Errors
+    /// As for [`Api::save_campaign`].
+    pub async fn apply_campaign(&self, id: &str, definition: &RawValue, condition: &PutCondition) -> Result<CampaignStatus, ApiError> {
+        self.put_definition(&format!("{}?from_file=true", path(id)), definition, condition).await
+    }
+
+    /// Returns a campaign's last applied revision, and whether it was deleted: `GET /v1/campaigns/{id}/applied`.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`] if the request fails.
+    pub async fn applied_campaign(&self, id: &str) -> Result<AppliedCampaign, ApiError> {
+        self.json(self.request(Method::GET, &format!("{}/applied", path(id)))).await
+    }
+
+    async fn put_definition(&self, target: &str, definition: &RawValue, condition: &PutCondition) -> Result<CampaignStatus, ApiError> {
+        let request = self.request(Method::PUT, target).json(definition);
+        self.one_campaign(match condition {
             PutCondition::Always => request,
             PutCondition::Missing => request.header(IF_NONE_MATCH, "*"),
             PutCondition::Unchanged(etag) => request.header(IF_MATCH, etag),

@@ -8,7 +8,7 @@ use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::http::Method;
 use actix_web::http::header::AUTHORIZATION;
 use actix_web::middleware::{Compress, Next, from_fn};
-use actix_web::{Error, HttpMessage, Resource, ResponseError as _, Route, web};
+use actix_web::{Error, HttpMessage, HttpRequest, Resource, ResponseError as _, Route, web};
 
 use crate::protocol::code::Code;
 
@@ -62,6 +62,9 @@ const WRITE_KEY_ROUTE: &str = "/v1/batch";
 /// The route that `auth.editors_create_links` opens to editors.
 const LINKS_ROUTE: &str = "/v1/campaigns/{id}/links";
 
+/// The route whose dry run every role may send, because `engage campaign diff` only reads.
+const CAMPAIGN_PUT_ROUTE: (Method, &str) = (Method::PUT, "/v1/campaigns/{id}");
+
 /// The routes that the audit log records. A handler can replace the action with [`audit::set_action`].
 const AUDITED_ROUTES: [(Method, &str, Action, Target); 29] = [
     (Method::POST, "/v1/sso/sign-out", Action::Always("sso.sign_out"), Target::SetByHandler),
@@ -100,6 +103,18 @@ impl ApiRoute {
     pub(super) fn audit_rule(&self) -> Option<AuditRule> {
         let (_, _, action, target) = AUDITED_ROUTES.into_iter().find(|(method, path, ..)| *method == self.method && *path == self.path)?;
         Some(AuditRule { action, target })
+    }
+
+    /// Returns the access rule for one request.
+    fn access_for(&self, api: &Api, request: &HttpRequest) -> Access {
+        let (method, path) = CAMPAIGN_PUT_ROUTE;
+        if self.path == LINKS_ROUTE && api.editors_create_links {
+            PUBLISHERS_AND_EDITORS
+        } else if self.method == method && self.path == path && matches!(Run::read(request), Ok(Run::Dry)) {
+            PUBLISHERS_AND_READERS
+        } else {
+            self.access
+        }
     }
 
     /// Returns whether the route writes and has no dry run.
@@ -225,6 +240,12 @@ pub static ROUTES: &[ApiRoute] = &[
         method: Method::GET,
         access: PUBLISHERS_AND_READERS,
         handler: || web::get().to(campaigns::history::revisions).wrap(Compress::default()),
+    },
+    ApiRoute {
+        path: "/v1/campaigns/{id}/applied",
+        method: Method::GET,
+        access: PUBLISHERS_AND_READERS,
+        handler: || web::get().to(campaigns::applied::get),
     },
     ApiRoute {
         path: "/v1/campaigns/{id}/launch",
@@ -414,8 +435,7 @@ async fn check_request(entry: &ApiRoute, request: &mut ServiceRequest) -> Result
     let caller_by_body = if has_key_in_body { Some(Box::pin(api.write_keys.caller(&api.keys, request)).await?) } else { None };
     let permit = api.limits.requests.enter()?;
     let mut grant = None;
-    let access = if entry.path == LINKS_ROUTE && api.editors_create_links { PUBLISHERS_AND_EDITORS } else { entry.access };
-    let required_roles = match access {
+    let required_roles = match entry.access_for(&api, request.request()) {
         Access::Anyone => None,
         Access::Roles(roles) => Some(roles),
     };

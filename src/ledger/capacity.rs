@@ -28,6 +28,7 @@
 //! | Per shard | Limit | Freed by |
 //! |---|---|---|
 //! | Campaigns, revisions, layouts | `KNOWN_MAX`, `REVISIONS_MAX`, `LAYOUT_CHANGES_MAX` | Eviction, or removing the campaign |
+//! | Applied revisions, IDs of removed campaigns | One per campaign, `REMOVED_IDS_MAX` | Removing the campaign, newer IDs |
 //! | Conditions and names | `TARGETING_MAX_BYTES`, `TRIGGERS_MAX_BYTES` | The campaign's end, or its goal's last event |
 //! | Experiment buckets | About one per day of the goal's `within` | The next count after they mature, or removing the campaign |
 //! | Outcomes, with each segment's dictionary | `outcomes.max_bytes` | `outcomes.keep`, or newer outcomes |

@@ -71,6 +71,7 @@ const GOOD = {
   "POST /v1/lists/known": { body: { users: ["ann"] } },
   "GET /v1/campaigns/{id}/definition": {},
   "GET /v1/campaigns/{id}/revisions": {},
+  "GET /v1/campaigns/{id}/applied": {},
   "GET /v1/campaigns/{id}/answers": {},
   "GET /v1/campaigns/{id}/responses": {},
   "GET /v1/campaigns/{id}/summary": {},
@@ -275,6 +276,8 @@ test("what is told of campaigns is as described", async () => {
   await ask(put, { id: "nps", body: wanted, headers: csv }, 415);
   await ask(put, { id: "nps", body: wanted, headers: { "if-none-match": "*" } }, 412);
   await ask(put, { id: "nps", body: wanted, query: "?dry_run=true" }, 200);
+  await ask("GET /v1/campaigns/{id}/applied", { id: "nps" }, 200);
+  await ask("GET /v1/campaigns/{id}/applied", { id: "%00" }, 400);
   const listRoutes = ["POST /v1/campaigns/{id}/users", "POST /v1/campaigns/{id}/finished"];
   for (const route of listRoutes) {
     await ask(route, { id: "nps", body: { users: ["gil", "gil"] } }, 200);
@@ -560,7 +563,7 @@ test("without a key, and with one of another role, every route refuses as descri
   for (const [route, good] of Object.entries(GOOD)) {
     await ask(route, { ...good, key: null }, 401);
     const isForReaders = ["GET /v1/events", "POST /v1/audiences/users", "POST /v1/audiences/lookup", "GET /v1/users", "GET /v1/attributes", "GET /v1/connections"].includes(route) || route.includes("outcomes") || /\/(answers|responses|summary|experiment|assignments)$/.test(route);
-    const isForBoth = ["GET /v1/users/{user}", "GET /v1/users/{user}/engagements", "GET /v1/users/{user}/engagements/{id}", "GET /v1/users/{user}/attributes", "GET /v1/users/{user}/campaigns", "GET /v1/campaigns", "GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions", "GET /v1/key", "GET /v1/topics"].includes(route);
+    const isForBoth = ["GET /v1/users/{user}", "GET /v1/users/{user}/engagements", "GET /v1/users/{user}/engagements/{id}", "GET /v1/users/{user}/attributes", "GET /v1/users/{user}/campaigns", "GET /v1/campaigns", "GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions", "GET /v1/campaigns/{id}/applied", "GET /v1/key", "GET /v1/topics"].includes(route);
     if (!isForBoth && route !== "POST /v1/audiences/estimate") await ask(route, { ...good, key: isForReaders ? PUBLISH_KEY : READ_KEY }, 403);
   }
 });

@@ -45,6 +45,7 @@ const ROUTE_ROLES: &[(&str, &str, &[&str])] = &[
     ("get", "/v1/campaigns/{id}", &["publish", "read"]),
     ("get", "/v1/campaigns/{id}/definition", &["publish", "read"]),
     ("get", "/v1/campaigns/{id}/revisions", &["publish", "read"]),
+    ("get", "/v1/campaigns/{id}/applied", &["publish", "read"]),
     ("put", "/v1/campaigns/{id}", &["publish", "editor"]),
     ("patch", "/v1/campaigns/{id}", &["publish", "editor"]),
     ("delete", "/v1/campaigns/{id}", &["publish", "editor"]),

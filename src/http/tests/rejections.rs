@@ -104,7 +104,7 @@ async fn role_permissions_match_documentation() {
         "POST /v1/audiences/estimate",
         "POST /v1/batch",
     ];
-    let history = ["GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions"];
+    let history = ["GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions", "GET /v1/campaigns/{id}/applied"];
     let key = ["GET /v1/key"];
     let user_routes = ["POST /v1/users/{user}/sign-out", "POST /v1/users/{user}/merge"];
     let of_one = [writes[0], reads[0], reads[1], writes[1], writes[2], reads[2], writes[3], user_routes[0], user_routes[1]];

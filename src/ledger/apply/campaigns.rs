@@ -37,6 +37,11 @@ impl Ledger {
             return CampaignReply::TooManyLayouts;
         }
         let reply = self.campaigns.change(id, change, self.moment());
+        if edit.as_ref().is_some_and(|edit| edit.is_from_file)
+            && let CampaignReply::Created(campaign) | CampaignReply::Changed(campaign) | CampaignReply::Same(campaign) = &reply
+        {
+            Arc::make_mut(&mut self.history.files).record(campaign);
+        }
         if let CampaignReply::Created(campaign) | CampaignReply::Changed(campaign) = &reply {
             before.iter().for_each(|before| self.history.record(Revision::current(before)));
             let (author, edit) = edit.map(|edit| (edit.author, edit.id)).unzip();
@@ -80,6 +85,9 @@ impl Ledger {
         for Removal { campaign, may_have_answers } in self.campaigns.take_removed() {
             self.change_responses(ResponseChange::DropCampaign(campaign.number));
             self.history.remove_campaign(campaign.number);
+            if self.settings.version.records_applied_files() {
+                Arc::make_mut(&mut self.history.files).record_removal(&campaign);
+            }
             if self.settings.version.deletes_exactly() {
                 self.schedule_cleanup();
                 if may_have_answers {

@@ -2,8 +2,8 @@
 //!
 //! This file defines a [`Campaign`] and the rules for changing it. Every shard has a copy of each campaign in its
 //! [`registry`], along with its own [`totals`] and the counters of its [`experiment`]. `collection` tracks which
-//! campaigns collect responses, [`revisions`] keeps the history of edits, and [`team`] has the settings for all of
-//! them.
+//! campaigns collect responses, [`revisions`] keeps the history of edits, [`applied`] records which came from files,
+//! and [`team`] has the settings for all campaigns.
 
 pub mod registry;
 pub(super) mod collection;
@@ -13,6 +13,7 @@ pub(super) mod assignment;
 pub mod options;
 pub(super) mod checklist;
 pub mod revisions;
+pub mod applied;
 pub mod team;
 pub mod totals;
 

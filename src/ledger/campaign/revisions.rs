@@ -5,6 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use serde::{Deserialize, Serialize};
 
+use super::applied::{AppliedFiles, AppliedState};
 use super::registry::Campaigns;
 use super::{Campaign, CampaignSpec, Change};
 use crate::ledger::model::{Command, EngagementId, LedgerTime, Reply, Version, impl_extensible};
@@ -32,8 +33,11 @@ pub struct Edit {
     pub precondition: Precondition,
     /// Whether this is a [`Change::Replace`] instead of a [`Change::Put`].
     pub is_replacement: bool,
+    /// Whether the spec comes from the campaign's file. The resulting revision is then recorded as the applied one.
+    #[serde(default)]
+    pub is_from_file: bool,
 }
-impl_extensible!(Edit);
+impl_extensible!(Edit, released: 0, first: u64, as_released: |_| false, until 5: |edit| !edit.is_from_file);
 
 /// The state that a campaign must be in for an edit to apply. A deleted campaign does not exist.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,6 +73,8 @@ pub enum HistoryQuery {
     Layouts(u64),
     /// The reply that the last of these campaign commands would get.
     DryRun(Vec<Command>),
+    /// The record of the file with this ID. An owner of 0.8.0 cannot decode it.
+    Applied(EngagementId),
 }
 
 /// The result of a [`HistoryQuery`].
@@ -77,6 +83,7 @@ pub enum HistoryReply {
     Revisions(Vec<Arc<Revision>>),
     Layouts(Arc<Layouts>),
     DryRun(Box<Reply>),
+    Applied(AppliedState),
 }
 
 /// The history of all stored campaigns. Clones share memory.
@@ -86,6 +93,7 @@ pub(crate) struct History {
     revisions: Arc<VecDeque<Arc<Revision>>>,
     /// Derived: the size of `revisions`.
     bytes: usize,
+    pub(crate) files: Arc<AppliedFiles>,
 }
 
 /// A campaign's map, which is built on first use. It is derived state, so all values are equal.

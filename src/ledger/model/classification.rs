@@ -107,6 +107,9 @@ impl Command {
             Command::Takeover { settings, .. } | Command::Upgrade { settings } => {
                 Class { version: settings.version.max(Version::OLDEST_SERVED), ..for_shard() }
             }
+            Command::ChangeCampaign { change: Change::Edit(edit), .. } if edit.is_from_file => {
+                Class { version: for_campaign(&edit.spec).version.max(Version::APPLIED_FILES), needs_newest_rules: true, ..for_shard() }
+            }
             Command::ChangeCampaign { change: Change::Edit(edit), .. } => Class { needs_newest_rules: true, ..for_campaign(&edit.spec) },
             Command::ChangeCampaign { change: Change::Put(spec) | Change::Replace(spec), .. } => for_campaign(spec),
             Command::CopyCampaign(campaign) => for_campaign(campaign.spec()),

@@ -37,6 +37,14 @@ impl Version {
     /// The first version that decodes the time of a user's last activity.
     pub(crate) const ACTIVITY: Version = Version::FOURTEENTH;
 
+    /// The first version that decodes an edit from a campaign's file.
+    pub(crate) const APPLIED_FILES: Version = Version::FOURTEENTH;
+
+    /// The revisions that files saved, and the IDs of removed campaigns, are recorded.
+    pub(crate) fn records_applied_files(self) -> bool {
+        self >= Version::APPLIED_FILES
+    }
+
     /// A late answer is stored for 30 days, also after the delivery's record has expired.
     pub(crate) fn keeps_late_records(self) -> bool {
         self >= Version::LATE_RECORDS

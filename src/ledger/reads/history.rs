@@ -27,6 +27,7 @@ impl Ledger {
                 let last = commands.iter().fold(Reply::Done, |_, command| scratch.apply(command.clone(), at).reply);
                 HistoryReply::DryRun(Box::new(last))
             }
+            HistoryQuery::Applied(id) => HistoryReply::Applied(self.history.files.state(id, self.campaigns.get(id).map(Arc::as_ref))),
         }
     }
 }

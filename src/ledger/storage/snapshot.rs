@@ -17,6 +17,7 @@ use super::sign_outs::ErasedSignOuts;
 use super::store::{KnownUser, Store};
 use crate::ledger::apply::cleanup::Cleanup;
 use crate::ledger::audit::AuditLog;
+use crate::ledger::campaign::applied::AppliedFiles;
 use crate::ledger::campaign::collection::Collection;
 use crate::ledger::campaign::registry::{CampaignSnapshot, Campaigns, CampaignsMeta};
 use crate::ledger::campaign::revisions::History;
@@ -142,6 +143,7 @@ impl View {
                 crossed: self.campaigns.crossed.clone(),
                 team: Arc::clone(&self.campaigns.team),
                 imported: self.campaigns.imported.clone(),
+                applied_files: Arc::clone(&self.history.files),
             }));
         }
         let head = std::iter::once(head);
@@ -201,6 +203,8 @@ struct HeadExtension {
     team: Arc<TeamSettings>,
     #[serde(default)]
     imported: BTreeMap<u64, i64>,
+    #[serde(default)]
+    applied_files: Arc<AppliedFiles>,
 }
 impl_extensible!(
     HeadExtension,
@@ -210,12 +214,21 @@ impl_extensible!(
     until 4: |head| head.history_since == LedgerTime(0) && head.cleanup.is_none()
         && [head.revision_count, head.layouts_count, head.experiment_count] == [0; 3] && head.fits_9_fields(),
     until 9: HeadExtension::fits_9_fields,
-    until 12: |head| head.imported.is_empty()
+    until 12: HeadExtension::fits_12_fields,
+    until 13: HeadExtension::fits_13_fields
 );
 
 impl HeadExtension {
     fn fits_9_fields(&self) -> bool {
-        self.skipped_campaigns.is_empty() && self.crossed.is_empty() && self.team.revision == 0 && self.imported.is_empty()
+        self.skipped_campaigns.is_empty() && self.crossed.is_empty() && self.team.revision == 0 && self.fits_12_fields()
+    }
+
+    fn fits_12_fields(&self) -> bool {
+        self.imported.is_empty() && self.fits_13_fields()
+    }
+
+    fn fits_13_fields(&self) -> bool {
+        self.applied_files.is_empty()
     }
 }
 
@@ -478,6 +491,7 @@ impl Restore {
                 crossed: self.ledger.campaigns.crossed,
                 team: self.ledger.campaigns.team,
                 imported: self.ledger.campaigns.imported,
+                applied_files: self.ledger.history.files,
             } = extension;
         }
         self.has_head = true;

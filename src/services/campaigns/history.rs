@@ -6,7 +6,9 @@ use super::{CampaignError, Campaigns, HOME};
 use crate::interfaces::ReadError;
 use crate::ledger::Command;
 use crate::ledger::campaign::Campaign;
+use crate::ledger::campaign::applied::AppliedState;
 use crate::ledger::campaign::revisions::{HistoryQuery, HistoryReply, REVISIONS_MAX, REVISIONS_PER_REPLY, Revision};
+use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::reply::Reply;
 use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::ledger::responses::layouts::Layouts;
@@ -41,6 +43,12 @@ impl Campaigns {
             revisions.truncate(REVISIONS_MAX);
         }
         Ok(revisions)
+    }
+
+    /// Returns the record of a campaign's file. Shard 0 must have rules that record it.
+    pub(crate) async fn applied(&self, id: &EngagementId) -> Result<AppliedState, ReadError> {
+        let HistoryReply::Applied(state) = self.history(HistoryQuery::Applied(id.clone())).await? else { return Err(ReadError) };
+        Ok(state)
     }
 
     /// Returns the layouts that users may have answered. `campaign` must include its payload.

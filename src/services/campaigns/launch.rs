@@ -30,6 +30,7 @@ impl Campaigns {
                 author: author.to_owned(),
                 precondition: Precondition::Unchanged(vec![(campaign.number, campaign.revision)]),
                 is_replacement: false,
+                is_from_file: false,
             };
             match self.change(id, Change::Edit(Box::new(edit))).await {
                 Err(CampaignError::PreconditionFailed) => {}

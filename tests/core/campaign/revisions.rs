@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use engage::ledger::campaign::applied::AppliedState;
 use engage::ledger::campaign::experiment::Variant;
 use engage::ledger::campaign::revisions::{Edit, HistoryQuery, HistoryReply, Precondition, REVISIONS_MAX, Revision};
 use engage::ledger::campaign::{CampaignReply, CampaignSpec, Change};
@@ -45,6 +46,20 @@ fn change(harness: &mut Harness, id: EngagementId, change: Change) -> CampaignRe
 
 fn put(harness: &mut Harness, spec: CampaignSpec) -> CampaignReply {
     change(harness, spec.engagement.id.clone(), Change::Put(Box::new(spec)))
+}
+
+fn edit_by_hand(id: u64, payload: u64) -> Edit {
+    let (spec, author) = (spec("nps", &json!(payload)), "ann".to_owned());
+    Edit { id, spec, author, precondition: Precondition::None, is_replacement: false, is_from_file: false }
+}
+
+/// Returns the record of `nps` after a round trip through a snapshot.
+fn applied(harness: &Harness) -> AppliedState {
+    let ledger = restored(&snapshot_chunks(&harness.ledger)).unwrap();
+    match ledger.query_targeting(&TargetingQuery::History(HistoryQuery::Applied(id())), LedgerTime(0)) {
+        TargetingReply::History(HistoryReply::Applied(state)) => state,
+        other => panic!("unexpected reply: {other:?}"),
+    }
 }
 
 fn revisions(ledger: &Ledger, campaign: u64) -> Vec<Arc<Revision>> {
@@ -122,9 +137,7 @@ fn rule_version_8_limits_layouts_but_not_texts_and_drafts() {
 #[test]
 fn retried_edit_neither_fails_nor_overwrites_a_later_one() {
     let mut harness = Harness::new();
-    let edit = |id: u64, precondition| {
-        Change::Edit(Box::new(Edit { id, spec: spec("nps", &json!(id)), author: "ann".to_owned(), precondition, is_replacement: false }))
-    };
+    let edit = |id: u64, precondition| Change::Edit(Box::new(Edit { precondition, ..edit_by_hand(id, id) }));
     let (create, update) = (edit(1, Precondition::Missing), edit(2, Precondition::Unchanged(vec![(1, 1)])));
     for step in [create.clone(), update.clone(), edit(3, Precondition::None)] {
         change(&mut harness, id(), step);
@@ -133,6 +146,51 @@ fn retried_edit_neither_fails_nor_overwrites_a_later_one() {
     assert!(matches!(change(&mut harness, id(), create), CampaignReply::Created(campaign) if campaign.revision == 3));
     assert!(matches!(change(&mut harness, id(), update), CampaignReply::Same(campaign) if campaign.revision == 3));
     assert_eq!(change(&mut harness, id(), edit(4, Precondition::Unchanged(vec![(1, 1)]))), CampaignReply::PreconditionFailed);
+}
+
+#[test]
+fn applied_revision_follows_only_edits_from_a_file() {
+    let mut harness = Harness::new();
+    let from_file = |id: u64, payload: u64| Edit { is_from_file: true, ..edit_by_hand(id, payload) };
+    for (edit, expected) in [
+        (edit_by_hand(1, 1), None),
+        (from_file(2, 2), Some(2)),
+        (edit_by_hand(3, 3), Some(2)),
+        // A retry, and a rejected edit.
+        (from_file(2, 2), Some(2)),
+        (Edit { precondition: Precondition::Missing, ..from_file(4, 3) }, Some(2)),
+        // The file has taken over the edit.
+        (from_file(5, 3), Some(3)),
+    ] {
+        change(&mut harness, id(), Change::Edit(Box::new(edit)));
+        assert_eq!(applied(&harness), AppliedState { revision: expected, was_deleted: false });
+    }
+}
+
+#[test]
+fn deleted_id_is_known_after_its_removal_and_reuse() {
+    let mut harness = Harness::new();
+    let deleted = AppliedState { revision: None, was_deleted: true };
+    change(&mut harness, id(), Change::Edit(Box::new(Edit { is_from_file: true, ..edit_by_hand(1, 1) })));
+    change(&mut harness, id(), Change::TakeBack);
+    assert_eq!(applied(&harness), deleted);
+    harness.apply(Command::DropCampaign { id: id(), number: 1 });
+    assert_eq!(applied(&harness), deleted);
+    put(&mut harness, spec("nps", &json!(1)));
+    assert_eq!(applied(&harness), deleted);
+}
+
+#[test]
+fn rules_of_0_8_0_record_no_files() {
+    let command = |edit: Edit| Command::ChangeCampaign { id: id(), change: Change::Edit(Box::new(edit)) };
+    assert_eq!(command(edit_by_hand(1, 1)).version(), Version::OLDEST_SERVED);
+    assert!(command(Edit { is_from_file: true, ..edit_by_hand(1, 1) }).version() > Version::OLDEST_SERVED);
+
+    let mut harness = Harness::with_version(Version::OLDEST_SERVED, Settings::default());
+    harness.apply(command(edit_by_hand(1, 1)));
+    change(&mut harness, id(), Change::TakeBack);
+    harness.apply(Command::DropCampaign { id: id(), number: 1 });
+    assert!(!applied(&harness).was_deleted);
 }
 
 #[test]

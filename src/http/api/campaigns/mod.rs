@@ -3,6 +3,7 @@
 pub(crate) mod put;
 pub(crate) mod definition;
 pub(crate) mod history;
+pub(crate) mod applied;
 pub(crate) mod answers;
 pub(crate) mod responses;
 pub(crate) mod summary;

@@ -18,6 +18,7 @@ use crate::services::campaigns::{CampaignError, Campaigns, HOME, PutOutcome};
 use crate::util::clock;
 use crate::util::rng::rng;
 
+use super::applied;
 use super::bodies::CampaignBody;
 use super::definition::Definition;
 use super::history::{entity_tag, precondition};
@@ -43,7 +44,8 @@ use crate::http::state::Api;
     put, path = "/v1/campaigns/{id}", tag = "campaigns", operation_id = "putCampaign",
     params(
         schemas::CampaignPath,
-        ("dry_run" = Option<bool>, Query, description = "If `true`, returns the response, warnings and errors that the PUT would get, without changing anything."),
+        ("dry_run" = Option<bool>, Query, description = "If `true`, returns the response, warnings and errors that the PUT would get, without changing anything. A `read` key may send a dry run."),
+        ("from_file" = Option<bool>, Query, description = "If `true`, records the resulting revision as the last applied one, even if nothing changes. `engage campaign apply` sets it."),
         ("If-Match" = Option<String>, Header, description = "The `ETag` of the definition that this edit is based on."),
         ("If-None-Match" = Option<String>, Header, description = "`*` only creates a campaign, and never edits one."),
     ),
@@ -65,6 +67,7 @@ pub async fn put(
 ) -> Result<HttpResponse, Problem> {
     let (id, run, precondition) = (input::campaign(&request)?, Run::read(&request)?, precondition(&request)?);
     let body = body::read_definition(&request, payload, api.limits.bounds.body()).await?;
+    let is_from_file = applied::is_from_file(&api, &request).await?;
     let (mut spec, mut faults) = campaign::read(&body, &id, &api.link_schemes)?;
     let before = match campaigns.get(&id).await {
         Err(CampaignError::NotFound) => None,
@@ -94,7 +97,8 @@ pub async fn put(
     }
     let mut warnings = PutWarnings { campaigns: &campaigns, request: &request, before: before.as_ref(), faults, others: Vec::new() };
     warnings.check(&api, &spec).await?;
-    let change = Change::Edit(Box::new(Edit { id: rng().random(), spec, author: author(&request), precondition, is_replacement: false }));
+    let edit = Edit { id: rng().random(), spec, author: author(&request), precondition, is_replacement: false, is_from_file };
+    let change = Change::Edit(Box::new(edit));
     let saved = match run {
         Run::Real => campaigns.commit(&id, change).await.map_err(|error| to_problem(&api, error))?,
         Run::Dry => campaigns.try_change(&id, change).await.map_err(|error| to_problem(&api, error).with("dry_run", true))?,

@@ -43,6 +43,7 @@ pub(super) static ALL: &[fn() -> utoipa::openapi::OpenApi] = documents![
     campaigns::put::launch,
     campaigns::history::definition,
     campaigns::history::revisions,
+    campaigns::applied::get,
     campaigns::patch,
     campaigns::delete,
     campaigns::users,
