@@ -17,6 +17,8 @@ pub(super) struct CampaignFile {
     pub id: String,
     pub path: PathBuf,
     pub definition: Box<RawValue>,
+    /// Whether the campaign was paused when it was exported.
+    pub is_paused: bool,
 }
 
 /// Lists the JSON files of a directory. Hidden files and subdirectories are ignored.
@@ -40,7 +42,7 @@ pub(super) fn read_all(dir: &Path) -> anyhow::Result<Vec<CampaignFile>> {
         let stem = path.file_stem().unwrap_or_default().as_encoded_bytes();
         let id = str::from_utf8(stem).ok().and_then(|stem| percent_decode_str(stem).decode_utf8().ok());
         let id = id.with_context(|| format!("the name of {} is not UTF-8", path.display()))?.into_owned();
-        let file = CampaignFile { id: id.clone(), definition: read_definition(&path)?, path };
+        let file = read_file(id.clone(), path)?;
         if let Some(other) = files.get(&id) {
             bail!("{} and {} define the same campaign; hint: remove one", other.path.display(), file.path.display());
         }
@@ -52,15 +54,30 @@ pub(super) fn read_all(dir: &Path) -> anyhow::Result<Vec<CampaignFile>> {
     Ok(files.into_values().collect())
 }
 
-/// Reads a definition and removes `again`, which would repeat the campaign with every later edit.
-fn read_definition(path: &Path) -> anyhow::Result<Box<RawValue>> {
-    let fields = serde_json::from_str::<BTreeMap<String, Box<RawValue>>>(read_json(path)?.get());
+/// Reads a file. Its definition has neither `paused`, which a PUT rejects, nor `again`, which would repeat the campaign
+/// with every later edit.
+fn read_file(id: String, path: PathBuf) -> anyhow::Result<CampaignFile> {
+    let fields = serde_json::from_str::<BTreeMap<String, Box<RawValue>>>(read_json(&path)?.get());
     let mut fields = fields.ok().with_context(|| format!("{} is not a JSON object", path.display()))?;
     if fields.remove("again").is_some_and(|again| again.get() != "false") {
         let path = escape::line(&path.display().to_string());
         output::note(format_args!("warning: {path}: `again` is ignored; hint: repeat a campaign with `engage campaign put --file`"));
     }
-    Ok(to_raw_value(&fields)?)
+    let is_paused = match fields.remove("paused").as_deref().map(RawValue::get) {
+        None | Some("false") => false,
+        Some("true") => true,
+        Some(_) => bail!("{}: `paused` must be true or false", path.display()),
+    };
+    Ok(CampaignFile { id, path, definition: to_raw_value(&fields)?, is_paused })
+}
+
+/// Writes a campaign's file. That of a paused campaign starts with `"paused": true`.
+pub(super) fn write_definition(path: &Path, definition: &RawValue, is_paused: bool) -> anyhow::Result<()> {
+    let mut text = indented(definition) + "\n";
+    if is_paused {
+        text = text.replacen('{', "{\n  \"paused\": true,", 1);
+    }
+    std::fs::write(path, text).with_context(|| format!("cannot write {}", path.display()))
 }
 
 /// Returns the name of a campaign's file. Characters that some file system rejects are percent-encoded. So are capital

@@ -11,7 +11,9 @@ mod ending;
 mod delete_response;
 mod display;
 mod history;
+mod export;
 mod sync;
+mod plan;
 mod files;
 mod changes;
 
@@ -27,6 +29,7 @@ use self::delete_response::DeleteResponse;
 use self::display::{details, storage_warning, table_rows};
 use self::ending::{Archive, Delete, End};
 use self::experiment::Winner;
+use self::export::Export;
 use self::finished::Finished;
 use self::history::Definition;
 use self::links::Links;
@@ -61,11 +64,11 @@ enum CampaignVerb {
     Definition(Definition),
     /// List who edited a campaign, when, and which fields
     Revisions(CampaignArgs),
-    /// Write each campaign that has not ended to a JSON file
-    Export(Directory),
-    /// Show what `apply` would change
+    /// Write campaigns to JSON files
+    Export(Export),
+    /// Show what `apply` would change; a read key is enough
     Diff(Diff),
-    /// Create or edit a campaign for each JSON file; never deletes, resumes or repeats one
+    /// Create or edit a campaign for each JSON file; stops if that would undo an edit, an end or a deletion
     Apply(Directory),
     /// Add users to a campaign created with --listed
     Add(Add),
@@ -151,7 +154,7 @@ impl Campaigns {
             CampaignVerb::Delete(one) => one.run().await,
             CampaignVerb::Definition(definition) => definition.run().await,
             CampaignVerb::Revisions(one) => one.revisions().await,
-            CampaignVerb::Export(directory) => directory.export().await,
+            CampaignVerb::Export(export) => export.run().await,
             CampaignVerb::Diff(diff) => diff.run().await,
             CampaignVerb::Apply(directory) => directory.apply().await,
             CampaignVerb::Add(add) => add.run().await,

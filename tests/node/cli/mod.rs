@@ -6,6 +6,7 @@ mod commands;
 mod reset;
 mod results;
 mod campaign_files;
+mod promotion;
 mod archive;
 mod targeting;
 mod inputs;
