@@ -73,10 +73,12 @@ test("job: move a campaign from staging to production", async (t) => {
   const [source, target] = await Promise.all([node, production].map((each) => openConsole(t, browser, each)));
   t.after(() => production.remove());
   await putCampaign(node.api, id, survey(), { name, percent: 20 });
+  await node.api.call("PATCH", `/v1/campaigns/${encodeURIComponent(id)}`, { paused: true });
   await press(link(source, name));
   await press(button(source, "More"));
   const file = await download(source, () => press(source.getByRole("menuitem", { name: "Download as file" })));
   assert.equal(file.name, "q1%2Fgröße 5%25.json");
+  assert.equal(JSON.parse(file.text).paused, true);
 
   await press(button(target, "Upload"));
   await chooseFile(target, file);

@@ -12,16 +12,22 @@ export function toFileName(id: string): string {
   return `${id.replace(/^\.|[%/\\:*?"<>|]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`)}.json`;
 }
 
-export async function downloadCampaign(id: string): Promise<void> {
+/** The file records a pause, so that `engage campaign apply` does not start the campaign on another cluster. */
+export async function downloadCampaign(id: string, isPaused: boolean): Promise<void> {
   const { definition } = await fetchDefinition(id);
-  saveFile(toFileName(id), new Blob([JSON.stringify(definition, null, 2), "\n"], { type: "application/json" }));
+  const content = isPaused ? { paused: true, ...definition } : definition;
+  saveFile(toFileName(id), new Blob([JSON.stringify(content, null, 2), "\n"], { type: "application/json" }));
 }
 
 /** Checks only the outline of the file. Validate the result with a dry run before displaying it. */
 export async function readCampaignFile(file: File): Promise<Definition> {
   try {
     const value = parseWrittenJson(await readTextFile(file, FILE_BYTES_MAX), REPEATED_KEY_FIX);
-    if (isObject(value) && isObject(value.engagement)) return value as Definition;
+    if (isObject(value) && isObject(value.engagement)) {
+      // An upload never launches, pauses or resumes a campaign.
+      const { paused, ...definition } = value;
+      return definition as Definition;
+    }
   } catch (error) {
     throw error instanceof SyntaxError ? new Error(`${file.name} is not valid JSON: ${error.message}`) : error;
   }
