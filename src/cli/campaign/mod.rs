@@ -68,7 +68,7 @@ enum CampaignVerb {
     Export(Export),
     /// Show what `apply` would change; a read key is enough
     Diff(Diff),
-    /// Create or edit a campaign for each JSON file; stops if that would undo an edit, an end or a deletion
+    /// Create or edit a campaign for each JSON file; needs a flag to undo an edit, an end or a deletion
     Apply(Directory),
     /// Add users to a campaign created with --listed
     Add(Add),

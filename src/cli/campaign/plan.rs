@@ -19,14 +19,13 @@ pub(super) const ATTEMPTS_MAX: usize = 5;
 
 const DELETED: &str =
     "the campaign was deleted, and creating it again would offer it to all its users again; hint: remove the file, or pass --restart";
-const RESTARTED: &str = "the campaign has ended, and the file would restart it; hint: remove the file, or pass --restart";
 const ENDED: &str = "the campaign has ended, and the file differs from it; hint: remove the file, or rename it to create a new campaign; \
     --restart works only if the file raises the `ends_at` or `stop_after` that has ended it";
 const PAUSED: &str = "the campaign was paused when it was exported, but users would get this version; \
     hint: remove the file or its `paused` field, or pass --ignore-paused";
 const STAYS_PAUSED: &str = "the campaign is paused, and stays paused; hint: `engage campaign resume` resumes it";
 
-/// The flags that each allow one kind of conflict.
+/// The flags that each allow one kind of change that is otherwise skipped or a conflict.
 #[derive(Debug, Args)]
 pub(super) struct Overrides {
     /// Allow a file to overwrite edits that were made on the cluster since the last apply
@@ -60,6 +59,9 @@ pub(super) enum Action {
     Create,
     Update,
     Unchanged,
+    /// The campaign has ended or was deleted, and stays so. The other files are applied.
+    Skip,
+    /// No file is applied.
     Conflict,
 }
 
@@ -68,8 +70,8 @@ impl Step {
         Step { id: file.id.clone(), action, changes: Vec::new(), warnings: Vec::new(), conflicts: Vec::new(), save_if: None }
     }
 
-    fn conflict(file: &CampaignFile, reason: &str) -> Step {
-        Step { conflicts: vec![reason.to_owned()], ..Step::new(file, Action::Conflict) }
+    fn skip(file: &CampaignFile, reason: &str) -> Step {
+        Step { warnings: vec![reason.to_owned()], ..Step::new(file, Action::Skip) }
     }
 
     /// Turns the step into a conflict if there is a reason.
@@ -106,7 +108,7 @@ impl Planner<'_> {
         let applied = self.api.applied_campaign(&file.id).await?;
         match current {
             Some(current) => self.edit(file, &current, applied).await,
-            None if applied.deleted && !self.overrides.restart => Ok(Step::conflict(file, DELETED)),
+            None if applied.deleted && !self.overrides.restart => Ok(Step::skip(file, DELETED)),
             None => self.creation(file).await,
         }
     }
@@ -122,7 +124,7 @@ impl Planner<'_> {
         let condition = PutCondition::Unchanged(current.etag.clone());
         let before = self.api.campaign_status(&file.id).await?;
         let after = match self.dry_run(file, condition.clone()).await {
-            Err(error) if error.code() == Some("campaign_ended") => return Ok(Step::conflict(file, ENDED)),
+            Err(error) if error.code() == Some("campaign_ended") => return Ok(Step::skip(file, ENDED)),
             after => after?,
         };
         let revision = before.campaign.revision;
@@ -131,10 +133,10 @@ impl Planner<'_> {
             let save_if = (applied.revision != Some(revision)).then_some(condition);
             return Ok(Step { save_if, ..Step::new(file, Action::Unchanged) });
         }
-        let mut conflicts = Vec::from_iter(self.pause_conflict(file, &after));
-        if before.campaign.state == "ended" && after.campaign.state != "ended" && !self.overrides.restart {
-            conflicts.push(RESTARTED.to_owned());
+        if before.campaign.state == "ended" && !self.overrides.restart {
+            return Ok(Step::skip(file, ENDED));
         }
+        let mut conflicts = Vec::from_iter(self.pause_conflict(file, &after));
         if !self.overrides.overwrite
             && let Some(cause) = self.overwritten_edit(file, current, revision, applied).await?
         {

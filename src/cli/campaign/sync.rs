@@ -47,7 +47,7 @@ impl Directory {
         for (file, step) in files.iter().zip(planned) {
             let failed = || format!("cannot apply {}; the files before it were applied", file.path.display());
             let step = self.save(&api, file, step).await.with_context(failed)?;
-            self.show(&step, ["created", "updated", "unchanged", "conflict"])?;
+            self.show(&step, ["created", "updated", "unchanged", "skipped", "conflict"])?;
             steps.push(step);
         }
         if self.options.json { output::json(&steps) } else { Ok(()) }
@@ -105,7 +105,7 @@ impl Directory {
     }
 
     /// Prints a step, with one of the words for each [`Action`].
-    fn show(&self, step: &Step, words: [&str; 4]) -> anyhow::Result<()> {
+    fn show(&self, step: &Step, words: [&str; 5]) -> anyhow::Result<()> {
         output::warnings(&step.warnings.iter().map(|warning| format!("{}: {warning}", step.id)).collect::<Vec<_>>());
         if self.options.json {
             return Ok(());
@@ -121,7 +121,7 @@ impl Diff {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         let directory = &self.directory;
         let steps = directory.plan(&directory.options.target.api(Permission::AnyRole)?, &directory.files()?).await?;
-        steps.iter().try_for_each(|step| directory.show(step, ["to create", "to update", "unchanged", "conflict"]))?;
+        steps.iter().try_for_each(|step| directory.show(step, ["to create", "to update", "unchanged", "to skip", "conflict"]))?;
         let conflict_count = report_conflicts(&steps);
         if directory.options.json {
             output::json(&steps)?;

@@ -39,9 +39,8 @@ fn archived_campaign_is_marked_and_treated_as_ended() {
     for id in ["edited", "same"] {
         campaign(&node, &["archive", id]);
     }
-    assert_eq!(campaign(&node, &["diff", dir]), "edited: conflict\nsame: unchanged\n");
-    assert_eq!(try_campaign(&node, &["apply", dir, "--restart"]).code, 1);
-    assert_eq!(campaign(&node, &["apply", dir, "same"]), "same: unchanged\n");
+    assert_eq!(campaign(&node, &["diff", dir, "--check"]), "edited: to skip\nsame: unchanged\n");
+    assert_eq!(campaign(&node, &["apply", dir]), "edited: skipped\nsame: unchanged\n");
     assert_eq!(campaign(&node, &["export", dir, "--json"]), "[]\n");
 
     let archived = status(&node, "edited");

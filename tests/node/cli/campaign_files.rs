@@ -107,16 +107,10 @@ fn apply_never_deletes_resumes_or_repeats() {
     campaign(&node, &["end", "ended"]);
     campaign(&node, &["pause", "paused"]);
 
-    let stopped = try_campaign(&node, &["apply", dir]);
-    assert_eq!((stopped.code, stopped.stdout.as_str(), stopped.stderr.matches("conflict: ").count()), (1, "", 2), "{}", stopped.stderr);
-    assert!(stopped.stderr.contains("unlisted: the campaign has no file"));
-    let applied = try_campaign(&node, &["apply", dir, "paused", "repeated"]);
-    assert_eq!(applied.stdout, "paused: updated\n  engagement.payload: 1 -> 2\nrepeated: unchanged\n");
-    assert!(
-        applied.code == 0 && applied.stderr.contains("stays paused") && applied.stderr.contains("`again` is ignored"),
-        "{}",
-        applied.stderr
-    );
+    let applied = try_campaign(&node, &["apply", dir]);
+    assert_eq!(applied.stdout, "deleted: skipped\nended: skipped\npaused: updated\n  engagement.payload: 1 -> 2\nrepeated: unchanged\n");
+    assert_eq!((applied.code, applied.stderr.matches("warning: ").count()), (0, 5), "{}", applied.stderr);
+    assert!(applied.stderr.contains("unlisted: the campaign has no file"));
     let states = ["deleted", "ended", "paused", "repeated", "unlisted"].map(|id| status(&node, id)["state"].take());
     assert_eq!(states, ["ended", "ended", "paused", "running", "running"]);
 

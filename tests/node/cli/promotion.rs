@@ -50,6 +50,14 @@ impl Checkout {
         let is_explained = |line: &str| line.starts_with("conflict: news: ") && words.iter().all(|word| line.contains(word));
         assert!(output.code == 1 && output.stderr.lines().any(is_explained), "{}{}", output.stdout, output.stderr);
     }
+
+    /// Asserts that `apply` skips `news`, with a warning that has this cause and names `--restart`.
+    #[track_caller]
+    fn assert_skipped(&self, node: &Node, cause: &str) {
+        let output = try_campaign(node, &["apply", self.dir(), "--overwrite"]);
+        assert_eq!((output.code, output.stdout.as_str()), (0, "news: skipped\n"), "{}", output.stderr);
+        assert!(output.stderr.contains(cause) && output.stderr.contains("--restart"), "{}", output.stderr);
+    }
 }
 
 /// Saves `news` by hand, with the same key that `apply` uses.
@@ -101,8 +109,7 @@ fn deleted_campaign_is_created_again_only_with_the_flag() {
     let checkout = Checkout::with_news(1, json!({}));
     checkout.apply(&node, &[]);
     campaign(&node, &["delete", "news"]);
-    checkout.assert_conflict(&node, &["was deleted", "--restart"]);
-    assert_eq!(try_campaign(&node, &["apply", checkout.dir(), "--overwrite"]).code, 1);
+    checkout.assert_skipped(&node, "was deleted");
     assert_eq!(checkout.apply(&node, &["--restart"]), "news: created\n");
     Checkout::with_news(2, json!({})).apply(&node, &[]);
 
@@ -118,13 +125,13 @@ fn ended_campaign_restarts_only_with_the_flag() {
     checkout.apply(&node, &[]);
     Checkout::with_news(1, json!({"ends_at": 1_000_000_000_000_u64})).apply(&node, &[]);
     assert_eq!(status(&node, "news")["state"], "ended");
-    checkout.assert_conflict(&node, &["would restart it", "--restart"]);
+    checkout.assert_skipped(&node, "has ended");
     checkout.apply(&node, &["--restart"]);
     assert_eq!(status(&node, "news")["state"], "running");
 
     campaign(&node, &["end", "news"]);
     assert_eq!(checkout.apply(&node, &[]), "news: unchanged\n");
-    Checkout::with_news(2, json!({})).assert_conflict(&node, &["has ended", "rename it"]);
+    Checkout::with_news(2, json!({})).assert_skipped(&node, "has ended");
 }
 
 #[test]
