@@ -24,7 +24,8 @@
 //! | The node name of each known run | 1,024 | Newer runs |
 //! | Session messages and calls from other nodes | 64 MiB per thread of the apply lane. Their links then stop reading. | Handling them |
 //! | Connections that wait to attach | One per connection | The attach, or the end of the connection |
-//! | Summary cache | 32 MiB | Newer summaries |
+//! | Summary caches | 32 MiB for the shards' counts, and 32 MiB for summaries with `unit` or `sort` | Newer summaries |
+//! | Tables of summaries with `unit` or `sort` | Two, of 256 MiB each | The end of the request |
 //! | User actors, rate limit buckets | One per active user | Inactivity |
 //! | Metric series of nodes, webhooks and readers | One set per name ever used | A restart. Until then, a removed node's series are hidden, and those of deleted webhooks and readers are 0. |
 //!

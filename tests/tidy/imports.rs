@@ -39,7 +39,7 @@ const ALLOWED: &[(&str, &str)] = &[
         "services/webhooks",
         "services/outcome_feed ledger interfaces protocol config runtime telemetry util/clock util/rng util/backoff util/outbound",
     ),
-    ("services/campaigns", "runtime ledger interfaces telemetry util/clock util/rng"),
+    ("services/campaigns", "runtime ledger interfaces telemetry util/blocking util/clock util/rng"),
     ("services/audiences", "ledger interfaces util/blocking"),
     ("services/merges", "ledger interfaces"),
     ("services/notes", "ledger interfaces"),

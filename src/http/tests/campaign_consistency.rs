@@ -78,10 +78,28 @@ async fn invalid_result_query_names_the_parameter() {
         ("summary?from=1800000000001&to=1800000000000", "bad_request", "from", "after `to`"),
         ("summary?interval=year", "bad_request", "interval", "day, week, month or quarter"),
         ("summary?by=", "bad_request", "by", "attribute name"),
+        ("summary?unit=", "bad_request", "unit", "attribute name"),
+        ("summary?unit=answer.nps", "bad_request", "unit", "use `by`"),
+        ("summary?sort=score", "bad_request", "sort", "requires `by`"),
+        ("summary?by=plan&sort=size", "bad_request", "sort", "must be score"),
     ] {
         let problem = send(&node, admin(Method::GET, &format!("/v1/campaigns/nps/{query}"))).await.problem(400, code);
         assert!(problem["field"] == field && problem["detail"].as_str().unwrap().contains(hint), "{query}: {problem}");
     }
+}
+
+#[actix_web::test]
+async fn weights_and_ranks_wait_for_the_upgrade() {
+    let node = node();
+    let payload = json!({"kind": "survey", "questions": [{"id": "nps", "type": "rating", "title": "Recommend us?"}]});
+    let spec = json!({"engagement": {"payload": payload}, "audience": "everyone"});
+    assert_eq!(send(&node, admin(Method::PUT, "/v1/campaigns/nps").set_json(spec)).await.status, 201);
+    let summary = async |query: &str| send(&node, admin(Method::GET, &format!("/v1/campaigns/nps/summary?{query}"))).await;
+    for query in ["unit=account.id", "by=account.id&sort=score"] {
+        let problem = summary(query).await.problem(503, "unavailable");
+        assert!(problem["detail"].as_str().unwrap().contains("finish the upgrade"), "{query}: {problem}");
+    }
+    assert_eq!(summary("by=account.id&top=50").await.status, 200);
 }
 
 #[actix_web::test]

@@ -116,6 +116,11 @@ impl Version {
         self >= Version::FOURTEENTH
     }
 
+    /// Every node returns the rows from which a summary with `unit` or `sort` is counted.
+    pub(crate) fn reports_response_rows(self) -> bool {
+        self >= Version::FOURTEENTH
+    }
+
     /// A shard reports its imported finish times.
     pub(crate) fn reports_import_times(self) -> bool {
         self >= Version::FOURTEENTH

@@ -13,6 +13,7 @@
 //! - [`pairing`] and [`question_map`] relate the answers of all revisions, [`filter`] selects responses, and [`summary`]
 //!   counts them. `rule_checks` compares conditions with the possible answers, `stops` counts a tour's stops, and
 //!   `topics` sorts comments.
+//! - `rows` and `weights` count the summaries that weight or rank accounts.
 
 pub mod deletion;
 pub mod revocation;
@@ -27,6 +28,8 @@ pub mod filter;
 mod rule_checks;
 pub(crate) mod stops;
 pub mod summary;
+pub(crate) mod rows;
+pub(crate) mod weights;
 pub(crate) mod topics;
 pub(crate) mod json;
 

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::rows::{Row, RowQuery};
 use super::summary::{SummarySpec, Tally};
 use super::topics::Topics;
 use super::{PendingDuplicate, Response, ResponseKey};
@@ -49,6 +50,8 @@ pub enum ResponseQuery {
         topics: Topics,
         after: Option<ResponseKey>,
     },
+    /// Returns [`ResponseReply::Rows`]. A node of 0.8.0 does not respond to it.
+    Rows(Box<RowQuery>),
 }
 
 /// The result of a [`ResponseQuery`].
@@ -70,6 +73,13 @@ pub enum ResponseReply {
     /// `Usage`, from a shard that blocks the responses of visitors.
     UsageWithoutVisitors(StoreUsage),
     PendingDuplicates(Vec<PendingDuplicate>),
+    /// Like `Tally`, with rows instead of the tally's groups.
+    Rows {
+        rows: Vec<Row>,
+        tally: Tally,
+        digest: u64,
+        next: Option<ResponseKey>,
+    },
 }
 
 /// The contents of one shard's store.

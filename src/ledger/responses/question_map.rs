@@ -270,6 +270,12 @@ impl QuestionMap {
         self.spans.len() > 1
     }
 
+    /// Returns the index of the first question in the current payload that has a score.
+    pub(crate) fn first_scored(&self) -> Option<usize> {
+        let mut current = self.spans.last()?.main.targets.iter().map(|target| target.question);
+        current.find(|index| matches!(self.questions[*index].question.kind, QuestionKind::Number { score: Some(_), .. }))
+    }
+
     /// Returns whether any revision has had a question with this ID.
     pub(super) fn has_had(&self, id: &str) -> bool {
         self.questions.iter().any(|mapped| mapped.question.id == id)

@@ -9,7 +9,6 @@ use serde_json::value::RawValue;
 use time::{Date, OffsetDateTime};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use super::Response;
 use super::filter::{ANSWER_PREFIX, Matcher, ResponseFilter};
 use super::json::{self, Text};
 use super::query::TimeRange;
@@ -17,6 +16,7 @@ use super::question_map::{Answered, Origin, QuestionMap};
 use super::questions::{Answer, QuestionKind, first_unanswered, is_language};
 use super::stops::RecordedStops;
 use super::topics::BY_TOPIC;
+use super::{Response, ResponseRecord};
 use crate::ledger::model::{LedgerTime, State};
 use crate::ledger::targeting::recorded::EVENT_PREFIX;
 
@@ -144,7 +144,7 @@ fn date_of(day: u64) -> Date {
 }
 
 /// Identifies a group of responses.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct GroupKey {
     /// The first day of the period. See [`Interval::label`].
     pub period: Option<u64>,
@@ -191,6 +191,31 @@ pub struct Tally {
     pub newest: Vec<Response>,
 }
 
+/// One response, with the groups in which it counts.
+pub(super) struct Reading<'a> {
+    pub period: Option<u64>,
+    pub values: Vec<Option<String>>,
+    pub attributes: Vec<(Text<'a>, &'a RawValue)>,
+    pub answers: CheckedAnswers<'a>,
+}
+
+/// The answers and recorded stops of one response.
+pub(super) struct CheckedAnswers<'a> {
+    record: &'a ResponseRecord,
+    map: &'a QuestionMap,
+    answers: Vec<Answered<'a>>,
+    stops: Option<RecordedStops<'a>>,
+}
+
+impl CheckedAnswers<'_> {
+    pub fn add_to(&self, group: &mut GroupTally) {
+        group.count(&self.answers);
+        if let Some(stops) = &self.stops {
+            stops.count(self.record, self.map, group);
+        }
+    }
+}
+
 /// Counts responses into a [`Tally`].
 pub struct Counter<'a> {
     spec: &'a SummarySpec,
@@ -207,15 +232,32 @@ impl<'a> Counter<'a> {
 
     /// Counts one record if the spec selects it.
     pub fn count(&mut self, response: &Response) {
+        if self.spec.newest > 0 {
+            if self.selects(response) {
+                self.tally.keep_if_newest(self.spec, response);
+            }
+        } else if let Some(Reading { period, values, answers, .. }) = self.read(response) {
+            for value in values {
+                answers.add_to(self.tally.groups.entry(GroupKey { period, value }).or_default());
+            }
+        }
+    }
+
+    /// Like [`Counter::count`], but leaves the groups to the caller. Returns `None` if the record counts in none.
+    pub(super) fn read<'r>(&mut self, response: &'r Response) -> Option<Reading<'r>>
+    where
+        'a: 'r,
+    {
+        if self.selects(response) { self.tally.read(self.spec, &response.record) } else { None }
+    }
+
+    fn selects(&mut self, response: &Response) -> bool {
         let (spec, record) = (self.spec, &response.record);
         let is_page = spec.newest > 0;
         // The filter is the most expensive test.
         let is_candidate =
             spec.range.contains(record.at) && record.is_changed_since(spec.changed_since) && (!is_page || self.fits_on_page(response));
-        if !is_candidate || self.matcher.as_mut().is_some_and(|matcher| !matcher.matches(record)) {
-            return;
-        }
-        if is_page { self.tally.keep_if_newest(spec, response) } else { self.tally.count(spec, response) }
+        is_candidate && self.matcher.as_mut().is_none_or(|matcher| matcher.matches(record))
     }
 
     fn fits_on_page(&self, response: &Response) -> bool {
@@ -226,13 +268,14 @@ impl<'a> Counter<'a> {
 }
 
 impl Tally {
-    fn count(&mut self, spec: &SummarySpec, Response { record, .. }: &Response) {
+    /// Counts a record's attribute names and progress. Returns `None` if it counts in no group.
+    fn read<'a>(&mut self, spec: &'a SummarySpec, record: &'a ResponseRecord) -> Option<Reading<'a>> {
         let attributes = record.attributes.as_ref().filter(|_| record.data.is_some());
         let attributes = attributes.map_or_else(Vec::new, |attributes| json::fields(&attributes.0));
         // An export has duplicates too, and takes its columns from these names.
         attributes.iter().for_each(|(Text(name), _)| self.record_attribute(name));
         if record.is_superseded {
-            return;
+            return None;
         }
         let is_by_language = spec.by.as_deref() == Some(BY_LANGUAGE);
         let needs_data = is_by_language || !spec.map.questions.is_empty();
@@ -240,9 +283,8 @@ impl Tally {
         let origin = Origin::from(record);
         let mut answers = spec.map.answers(&origin, &data);
         self.count_progress(&answers, record.state);
-        if record.data.is_none() {
-            return;
-        }
+        // A record without data has progress, but is not a response.
+        record.data.as_ref()?;
         spec.map.add_earlier_answers(&origin, &data, &mut answers);
         let period = spec.interval.map(|interval| interval.start_of(record.at));
         let values = match spec.by.as_deref() {
@@ -252,13 +294,7 @@ impl Tally {
             by => group_values(by.and_then(|name| json::field(if is_by_language { &data } else { &attributes }, name))),
         };
         let stops = RecordedStops::read(record, &spec.map);
-        for value in values {
-            let group = self.groups.entry(GroupKey { period, value }).or_default();
-            group.count(&answers);
-            if let Some(stops) = &stops {
-                stops.count(record, &spec.map, group);
-            }
-        }
+        Some(Reading { period, values, attributes, answers: CheckedAnswers { record, map: &spec.map, answers, stops } })
     }
 
     fn count_progress(&mut self, answers: &[Answered<'_>], state: State) {
@@ -397,7 +433,7 @@ fn or_missing(values: Vec<impl Into<String>>) -> Vec<Option<String>> {
 }
 
 /// Returns the groups in which an attribute value counts. A list counts once in each of its distinct values.
-fn group_values(value: Option<&RawValue>) -> Vec<Option<String>> {
+pub(super) fn group_values(value: Option<&RawValue>) -> Vec<Option<String>> {
     let text = |value: Value| Some(if let Value::String(text) = value { text } else { value.to_string() });
     match value.and_then(|value| serde_json::from_str(value.get()).ok()) {
         Some(Value::Array(values)) if !values.is_empty() => values.into_iter().map(text).collect::<BTreeSet<_>>().into_iter().collect(),

@@ -38,11 +38,11 @@ use metrics::gauge;
 pub(crate) use answers::{Answer, Answers};
 pub(crate) use links::LinkError;
 pub(crate) use storage::Storage;
-pub(crate) use summary::{GROUPS_MAX, Page, Selection, VALUES_MAX};
+pub(crate) use summary::{GROUPS_MAX, Grouping, Order, Page, Selection, Summary, Top, VALUES_MAX};
 pub(crate) use visitors::is_survey;
 
 use self::history::Mode;
-use self::summary::{RANKED_VALUES_MAX, TallyCache};
+use self::summary::{RANKED_VALUES_MAX, Summaries, TABLE_MIB_MAX};
 use self::visitors::VisitorCache;
 use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::owners::Owners;
@@ -89,6 +89,12 @@ pub enum CampaignError {
     TooManyValues,
     #[error("`interval` gives more than {GROUPS_MAX} groups; hint: use a longer interval or a shorter range")]
     TooManyGroups,
+    #[error("`by` has more than {RANKED_VALUES_MAX} distinct values to rank; hint: select fewer responses with `from`, `to` or `match`")]
+    TooManyToRank,
+    #[error(
+        "the counts for `unit` or `sort` need more than {TABLE_MIB_MAX} MiB; hint: use a longer `interval`, or select fewer responses with `from`, `to` or `match`"
+    )]
+    SummaryTooLarge,
     #[error(
         "the conditions and names of all campaigns in use are limited to {TARGETING_MAX_BYTES} bytes; hint: end unused campaigns, or replace long `$in` lists with an attribute"
     )]
@@ -160,7 +166,7 @@ pub struct CampaignsParts {
 /// Manages the cluster's campaigns.
 pub struct Campaigns {
     parts: CampaignsParts,
-    tallies: TallyCache,
+    summaries: Summaries,
     visitors: VisitorCache,
     is_store_nearly_full: AtomicBool,
     /// The highest cutoff of a completed round, plus the period. 0 unless this node runs retention.
@@ -176,7 +182,7 @@ impl Campaigns {
         gauge!(names::RETENTION_LAG_SECONDS).set(0.0);
         Arc::new(Campaigns {
             parts,
-            tallies: TallyCache::default(),
+            summaries: Summaries::default(),
             visitors: VisitorCache::default(),
             is_store_nearly_full: AtomicBool::new(false),
             retention_done_until_ms: AtomicU64::new(0),

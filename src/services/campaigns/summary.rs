@@ -1,10 +1,21 @@
 //! Computes a campaign's summary from the counts of all shards, and caches each shard's counts until they change.
+//!
+//! Weights and the scores of many groups cannot be computed from those counts. `row_scan` reads a row for each response
+//! instead, and `row_table` counts the rows.
 
-use std::collections::{BTreeSet, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard};
+mod cache;
+mod row_scan;
+mod row_table;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use tokio::sync::Semaphore;
 
+pub(super) use self::row_table::TABLE_MIB_MAX;
+
+use self::cache::{Cache, Entry};
 use super::{CampaignError, Campaigns};
 use crate::interfaces::ReadError;
 use crate::ledger::model::ids::ShardId;
@@ -13,7 +24,9 @@ use crate::ledger::responses::Response;
 use crate::ledger::responses::filter::ResponseFilter;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply, TimeRange};
 use crate::ledger::responses::question_map::QuestionMap;
-use crate::ledger::responses::summary::{Interval, PageCursor, SummarySpec, Tally};
+use crate::ledger::responses::summary::{GroupKey, Interval, PageCursor, SummarySpec, Tally};
+use crate::ledger::responses::weights::GroupWeights;
+use crate::ledger::targeting::recorded::EVENT_PREFIX;
 
 /// Maximum number of distinct values of the attribute that a summary groups by.
 pub(crate) const VALUES_MAX: usize = 500;
@@ -24,7 +37,8 @@ const RANKING_BYTES_MAX: usize = 64 * 1024 * 1024;
 pub(crate) const GROUPS_MAX: usize = 10_000;
 /// The number of shards that one summary scans concurrently.
 const SCANS_MAX: usize = 4;
-const CACHE_BYTES_MAX: usize = 32 * 1024 * 1024;
+/// The number of summaries that a node counts from rows concurrently. The others wait.
+const ROW_TABLES_MAX: usize = 2;
 /// The size counted for a cache entry without its questions, filter and tally.
 const ENTRY_BYTES: usize = 8 * 1024;
 
@@ -38,6 +52,52 @@ pub struct Selection {
     pub filter: Option<ResponseFilter>,
     /// Selects only the responses that changed at or after this time.
     pub changed_since: Option<LedgerTime>,
+}
+
+/// How a summary groups and weights its responses.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Grouping {
+    pub interval: Option<Interval>,
+    pub by: Option<String>,
+    /// The attribute whose values each have a weight of one.
+    pub unit: Option<String>,
+    pub top: Option<Top>,
+}
+
+/// Keeps only the first values of `by`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Top {
+    pub count: usize,
+    pub order: Order,
+}
+
+/// Which values of `by` come first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Order {
+    /// Those with the most responses.
+    Largest,
+    /// Those with the lowest score in the question with this index.
+    LowestScore { question: usize },
+}
+
+/// The result of [`Campaigns::summarize`].
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Summary {
+    pub tally: Tally,
+    /// The weights of each group. Empty unless [`Grouping::needs_rows`].
+    pub weights: BTreeMap<GroupKey, GroupWeights>,
+    /// The position of each value of `by`. Empty unless the order is [`Order::LowestScore`].
+    pub ranks: BTreeMap<String, usize>,
+    /// The number of responses in the groups that were left out.
+    pub omitted: Option<u64>,
+}
+
+/// The state that a node's summaries share.
+pub(super) struct Summaries {
+    tallies: Cache<(ShardId, SummarySpec, GroupFilter), Tally>,
+    /// The keys have the unit and the `top`.
+    from_rows: Cache<(SummarySpec, Option<String>, Option<Top>), Summary>,
+    row_tables: Semaphore,
 }
 
 /// Responses, newest first.
@@ -55,7 +115,50 @@ impl Selection {
     }
 }
 
+impl Grouping {
+    /// Returns whether the summary is counted from rows, which a node of 0.8.0 cannot return.
+    pub(crate) fn needs_rows(&self) -> bool {
+        self.unit.is_some() || self.top.is_some_and(|top| top.order != Order::Largest)
+    }
+}
+
+impl Summary {
+    /// Returns the approximate memory use.
+    fn bytes(&self) -> usize {
+        let value_bytes = |key: &GroupKey| key.value.as_ref().map_or(0, String::len);
+        let weights: usize = self.weights.iter().map(|(key, weights)| value_bytes(key) + weights.bytes()).sum();
+        self.tally.bytes() + weights + self.ranks.keys().map(String::len).sum::<usize>()
+    }
+}
+
+impl Default for Summaries {
+    fn default() -> Summaries {
+        Summaries { tallies: Cache::default(), from_rows: Cache::default(), row_tables: Semaphore::new(ROW_TABLES_MAX) }
+    }
+}
+
 impl Campaigns {
+    /// Counts responses with any grouping.
+    pub(crate) async fn summarize(&self, selection: &Selection, grouping: Grouping) -> Result<Summary, CampaignError> {
+        if grouping.needs_rows() {
+            return self.summary_from_rows(selection, grouping).await;
+        }
+        let Grouping { interval, by, top, .. } = grouping;
+        let is_by_event_value = by.as_deref().is_some_and(|name| name.starts_with(EVENT_PREFIX));
+        let (tally, omitted) = match top {
+            Some(top) => {
+                let (tally, omitted) = self.summary_of_largest(selection, interval, by, top.count).await?;
+                (tally, Some(omitted))
+            }
+            None if is_by_event_value => {
+                let (tally, omitted) = self.summary_that_fits(selection, interval, by).await?;
+                (tally, (omitted > 0).then_some(omitted))
+            }
+            None => (self.summary(selection, interval, by).await?, None),
+        };
+        Ok(Summary { tally, omitted, ..Summary::default() })
+    }
+
     /// Counts responses, grouped by period and by an attribute.
     ///
     /// # Errors
@@ -68,7 +171,7 @@ impl Campaigns {
 
     /// Like [`Campaigns::summary`], for the `top` values of `by` that have the most responses. Also returns the sum of
     /// the other values' counts.
-    pub(crate) async fn summary_of_largest(
+    async fn summary_of_largest(
         &self,
         selection: &Selection,
         interval: Option<Interval>,
@@ -101,7 +204,7 @@ impl Campaigns {
     ///
     /// This is for event values. Counting the rare ones as missing would add a response to that group once for each item
     /// of a made-up list.
-    pub(crate) async fn summary_that_fits(
+    async fn summary_that_fits(
         &self,
         selection: &Selection,
         interval: Option<Interval>,
@@ -145,7 +248,8 @@ impl Campaigns {
         shard: ShardId,
         digest: u64,
     ) -> Result<Arc<Tally>, CampaignError> {
-        if let Some(cached) = self.tallies.get(spec, filter, shard, digest) {
+        let key = (shard, spec.clone(), filter.clone());
+        if let Some(cached) = self.summaries.tallies.get(&key, digest) {
             return Ok(cached);
         }
         let (mut total, mut after, mut is_cacheable) = (Tally::default(), None, true);
@@ -172,18 +276,8 @@ impl Campaigns {
         }
         let tally = Arc::new(total);
         if is_cacheable {
-            self.tallies.insert(CachedTally {
-                spec: spec.clone(),
-                filter: filter.clone(),
-                shard,
-                digest,
-                bytes: ENTRY_BYTES
-                    + spec.map.bytes()
-                    + spec.filter.as_ref().map_or(0, |filter| filter.condition().text().len())
-                    + filter.bytes()
-                    + tally.bytes(),
-                tally: Arc::clone(&tally),
-            });
+            let bytes = spec_bytes(spec) + filter.bytes() + tally.bytes();
+            self.summaries.tallies.insert(Entry { key, digest, value: Arc::clone(&tally), bytes });
         }
         Ok(tally)
     }
@@ -219,16 +313,21 @@ impl GroupFilter {
         if *self == GroupFilter::Sizes {
             return limit_ranking(total, spec);
         }
-        let values = total.groups.keys().filter_map(|key| key.value.as_deref());
-        if values.collect::<BTreeSet<_>>().len() > VALUES_MAX {
-            return Err(CampaignError::TooManyValues);
-        }
-        if total.groups.len() > GROUPS_MAX { Err(CampaignError::TooManyGroups) } else { Ok(()) }
+        check_group_limits(total.groups.keys())
     }
 
     fn bytes(&self) -> usize {
         if let GroupFilter::Only(values) = self { values.iter().map(String::len).sum() } else { 0 }
     }
+}
+
+/// Fails if a summary cannot return this many groups.
+fn check_group_limits<'a>(keys: impl ExactSizeIterator<Item = &'a GroupKey>) -> Result<(), CampaignError> {
+    let group_count = keys.len();
+    if keys.filter_map(|key| key.value.as_deref()).collect::<BTreeSet<_>>().len() > VALUES_MAX {
+        return Err(CampaignError::TooManyValues);
+    }
+    if group_count > GROUPS_MAX { Err(CampaignError::TooManyGroups) } else { Ok(()) }
 }
 
 /// Keeps a tally of [`GroupFilter::Sizes`] within its limits.
@@ -246,50 +345,15 @@ fn limit_ranking(sizes: &mut Tally, spec: &SummarySpec) -> Result<(), CampaignEr
     }
 }
 
-/// The latest counts for each spec and shard, oldest first.
-#[derive(Default)]
-pub(super) struct TallyCache(Mutex<VecDeque<CachedTally>>);
-
-struct CachedTally {
-    spec: SummarySpec,
-    filter: GroupFilter,
-    shard: ShardId,
-    /// The digest of the responses that were counted.
-    digest: u64,
-    tally: Arc<Tally>,
-    bytes: usize,
-}
-
-impl TallyCache {
-    fn get(&self, spec: &SummarySpec, filter: &GroupFilter, shard: ShardId, digest: u64) -> Option<Arc<Tally>> {
-        let entries = self.entries();
-        entries
-            .iter()
-            .find(|entry| (entry.shard, entry.digest) == (shard, digest) && entry.spec == *spec && entry.filter == *filter)
-            .map(|entry| Arc::clone(&entry.tally))
-    }
-
-    fn insert(&self, new: CachedTally) {
-        let mut entries = self.entries();
-        entries.retain(|entry| entry.shard != new.shard || entry.spec != new.spec || entry.filter != new.filter);
-        entries.push_back(new);
-        let mut bytes: usize = entries.iter().map(|entry| entry.bytes).sum();
-        while bytes > CACHE_BYTES_MAX
-            && let Some(oldest) = entries.pop_front()
-        {
-            bytes -= oldest.bytes;
-        }
-    }
-
-    fn entries(&self) -> MutexGuard<'_, VecDeque<CachedTally>> {
-        self.0.lock().expect("lock poisoned")
-    }
+/// Returns the size counted for a cache entry with this spec, without its value.
+fn spec_bytes(spec: &SummarySpec) -> usize {
+    ENTRY_BYTES + spec.map.bytes() + spec.filter.as_ref().map_or(0, |filter| filter.condition().text().len())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ledger::responses::summary::{GroupKey, GroupTally};
+    use crate::ledger::responses::summary::GroupTally;
 
     #[test]
     fn ranking_drops_rare_values_only_if_clients_can_make_them_up() {

@@ -8,6 +8,7 @@ use crate::ledger::Ledger;
 use crate::ledger::campaign::registry::CatalogScope;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::responses::query::{CampaignUsage, ResponseQuery, ResponseReply, StoreUsage};
+use crate::ledger::responses::rows::{RowQuery, RowWriter};
 use crate::ledger::responses::summary::{Counter, SummarySpec};
 use crate::ledger::responses::{Response, ResponseKey, ResponseRecord};
 
@@ -43,6 +44,7 @@ impl ResponseStore {
                 spec.map.topics = Some(topics.clone());
                 self.tally(&spec, after.as_ref())
             }
+            ResponseQuery::Rows(query) => self.rows(query),
         }
     }
 
@@ -103,17 +105,44 @@ impl ResponseStore {
     }
 
     fn tally(&self, spec: &SummarySpec, after: Option<&ResponseKey>) -> io::Result<ResponseReply> {
-        let (mut counter, mut next) = (Counter::new(spec), None);
-        for (response, count) in self.responses(&spec.campaign.to_be_bytes(), after).zip(1..) {
+        let mut counter = Counter::new(spec);
+        let next = self.scan_until_full(spec.campaign, after, |response, scanned| {
+            counter.count(response);
+            scanned.is_multiple_of(BATCH_LEN) && counter.tally.bytes() > REPLY_BYTES
+        })?;
+        Ok(ResponseReply::Tally { tally: counter.tally, digest: self.campaign_digest(spec.campaign), next })
+    }
+
+    fn rows(&self, query: &RowQuery) -> io::Result<ResponseReply> {
+        let spec = query.spec();
+        let mut writer = RowWriter::new(&spec, query.unit.as_deref());
+        let next = self.scan_until_full(spec.campaign, query.after.as_ref(), |response, _| {
+            writer.add(response);
+            writer.bytes() > REPLY_BYTES
+        })?;
+        let (rows, tally) = writer.finish();
+        Ok(ResponseReply::Rows { rows, tally, digest: self.campaign_digest(spec.campaign), next })
+    }
+
+    /// Passes each of a campaign's records to `add`, with the number scanned so far. `add` returns whether the reply is
+    /// full. Returns the key after which the next query continues, or `None` at the end.
+    fn scan_until_full(
+        &self,
+        campaign: u64,
+        after: Option<&ResponseKey>,
+        mut add: impl FnMut(&Response, usize) -> bool,
+    ) -> io::Result<Option<ResponseKey>> {
+        for (response, scanned) in self.responses(&campaign.to_be_bytes(), after).zip(1..) {
             let (response, _) = response?;
-            counter.count(&response);
-            if count == SCANNED_MAX || count % BATCH_LEN == 0 && counter.tally.bytes() > REPLY_BYTES {
-                next = Some(response.key);
-                break;
+            if add(&response, scanned) || scanned == SCANNED_MAX {
+                return Ok(Some(response.key));
             }
         }
-        let digest = self.totals().campaigns.get(&spec.campaign).map_or(0, |campaign| campaign.digest);
-        Ok(ResponseReply::Tally { tally: counter.tally, digest, next })
+        Ok(None)
+    }
+
+    fn campaign_digest(&self, campaign: u64) -> u64 {
+        self.totals().campaigns.get(&campaign).map_or(0, |totals| totals.digest)
     }
 
     /// Iterates over decoded records, each with its size.

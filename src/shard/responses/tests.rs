@@ -16,6 +16,8 @@ use crate::ledger::model::limits::Settings;
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply, TimeRange};
+use crate::ledger::responses::rows::RowQuery;
+use crate::ledger::responses::summary::SummarySpec;
 use crate::ledger::{Applied, Command, Ledger};
 use crate::shard::error::is_damage;
 use crate::shard::files;
@@ -116,6 +118,28 @@ fn pages_cover_every_response_once() {
         expected.iter().filter_map(|line| line.split_once(' ')).for_each(|(name, data)| replica.answer(name, data));
         assert!(replica.answers() == expected);
     }
+}
+
+#[test]
+fn rows_cover_every_response_once_in_limited_replies() {
+    let mut replica = Replica::with_survey(None);
+    let expected: Vec<String> = (100..400).map(|number| format!("{number}{}", "7".repeat(4_000))).collect();
+    expected.iter().for_each(|value| replica.answer(&value[..3], &format!(r#"{{"$lang":"{value}"}}"#)));
+    let spec = SummarySpec { campaign: 1, by: Some("$lang".to_owned()), ..SummarySpec::default() };
+    let mut values: Vec<String> = Vec::new();
+    let mut after = None;
+    loop {
+        let reply = replica.store.query(&ResponseQuery::Rows(Box::new(RowQuery::new(spec.clone(), None, after)))).unwrap();
+        let encoded = postcard::to_vec(&reply).unwrap();
+        assert!(encoded.len() < 600 * 1024, "{} bytes", encoded.len());
+        let ResponseReply::Rows { rows, next, .. } = postcard::from_bytes::<ResponseReply>(&encoded).unwrap() else { panic!() };
+        values.extend(rows.into_iter().flat_map(|row| row.values).flatten());
+        if next.is_none() {
+            break;
+        }
+        after = next;
+    }
+    assert!(values == expected);
 }
 
 #[test]

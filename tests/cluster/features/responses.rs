@@ -17,7 +17,8 @@ async fn responses_and_erasures_reach_every_replica() {
     cluster.until_balanced().await;
     let survey = Survey::start(cluster.member(0).address(), "nps").await;
     for number in 0..9 {
-        survey.respond(&survey.user(&format!("user-{number}")), 2, &json!({"nps": number})).await;
+        let user = survey.user(&format!("user-{number}")).with("account.id", json!(if number < 7 { "big" } else { "small" }));
+        survey.respond(&user, 2, &json!({"nps": number})).await;
     }
     let expected = survey.responses().await;
     assert_eq!(expected.len(), 9);
@@ -52,6 +53,10 @@ async fn responses_and_erasures_reach_every_replica() {
     // Each node now owns one shard, so the export reads from all three stores.
     cluster.until_balanced().await;
     assert_eq!(survey.responses().await, expected);
+    let weighted = survey.get("/summary?unit=account.id").await.ok(200);
+    assert_eq!(json!([weighted["groups"][0]["units"], weighted["groups"][0]["questions"]["nps"]["score"]]), json!([2, -50.0]));
+    let ranked = survey.get("/summary?by=account.id&sort=score&top=1").await.ok(200);
+    assert_eq!(json!([ranked["groups"][0]["value"], ranked["groups"][0]["responses"], ranked["omitted"]]), json!(["big", 7, 2]));
     assert_replicas_are_equal(&cluster, 3).await;
     until_erased(&cluster.member(emptied).data_dir(), &markers).await;
 }

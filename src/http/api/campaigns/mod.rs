@@ -84,7 +84,10 @@ pub(crate) fn to_problem(api: &Api, error: CampaignError) -> Problem {
         CampaignError::InUse => Code::InUse,
         CampaignError::Full | CampaignError::TooManyStored => Code::TooMany,
         CampaignError::PreconditionFailed => Code::PreconditionFailed,
-        CampaignError::TooManyValues => return Problem::new(Code::BadRequest, error.to_string()).field("by"),
+        CampaignError::TooManyValues | CampaignError::TooManyToRank => {
+            return Problem::new(Code::BadRequest, error.to_string()).field("by");
+        }
+        CampaignError::SummaryTooLarge => Code::BadRequest,
         CampaignError::TooManyGroups => return Problem::new(Code::BadRequest, error.to_string()).field("interval"),
         CampaignError::Fixed(fixed) => return Problem::new(Code::DifferentEngagement, error.to_string()).field(field_of(fixed)),
         CampaignError::InvalidWinner => return Problem::new(Code::BadRequest, error.to_string()).field("winner"),

@@ -7,12 +7,16 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use crate::interfaces::calls::CallError;
 use crate::ledger::responses::filter::ANSWER_PREFIX;
-use crate::ledger::responses::question_map::MappedQuestion;
+use crate::ledger::responses::question_map::{MappedQuestion, QuestionMap};
 use crate::ledger::responses::stops::{StopCounts, TourCounts};
-use crate::ledger::responses::summary::{GroupKey, GroupTally, Interval, Progress, QuestionTally, Tally};
-use crate::ledger::targeting::recorded::EVENT_PREFIX;
-use crate::services::campaigns::{Campaigns, VALUES_MAX};
+use crate::ledger::responses::summary::{
+    ATTRIBUTES_MAX, BY_LANGUAGE, BY_VARIANT, GroupKey, GroupTally, Interval, Progress, QuestionTally, Tally,
+};
+use crate::ledger::responses::topics::BY_TOPIC;
+use crate::ledger::responses::weights::{QuestionWeights, UNIT_WEIGHT};
+use crate::services::campaigns::{Campaigns, Grouping, HOME, Order, Summary, Top, VALUES_MAX};
 
 use super::responses::select;
 use super::to_problem;
@@ -23,22 +27,24 @@ use crate::http::request::input::{self, Query};
 use crate::http::spec::openapi::schemas;
 use crate::http::state::Api;
 
-/// Maximum length of `by`, which the summary cache stores.
-const BY_MAX_BYTES: usize = 1_024;
+/// Maximum length of `by` and `unit`, which the summary cache stores.
+const NAME_MAX_BYTES: usize = 1_024;
+/// A share is rounded to six decimals.
+const SHARE_SCALE: f64 = 1e6;
 
 /// The counts and scores of a campaign's responses.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = SummaryAnswer)]
 pub(crate) struct SummaryBody {
-    /// Sorted by period, then by value. Periods without responses are omitted. Without `interval` and `by`, there is
-    /// exactly one group.
+    /// Sorted by period, then by value, or by rank with `sort`. Periods without responses are omitted. Without
+    /// `interval` and `by`, there is exactly one group.
     pub groups: Vec<SummaryGroup>,
     /// The attribute names in the range, sorted. At most 100.
     pub attributes: Vec<String>,
     /// Progress by question ID. Covers the whole range.
     pub progress: BTreeMap<String, QuestionProgress>,
-    /// The sum of `responses` over the values that `top` leaves out. Present with `top`, and if a summary by an event's
-    /// property leaves out values.
+    /// The sum of `responses` over the groups that are left out. Present with `top` or `sort`, and if any other summary
+    /// leaves out values.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub omitted: Option<u64>,
     /// Retention has deleted the responses from before this time, under the current or an earlier setting. Present only
@@ -57,6 +63,9 @@ pub(crate) struct SummaryGroup {
     pub value: Option<String>,
     /// Number of responses.
     pub responses: u64,
+    /// Number of units, such as accounts, that have a response. Present with `unit`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub units: Option<u64>,
     /// Results by question ID, for the current questions and for removed ones that have answers. A banner, toast or modal
     /// with buttons has the one question `button`. If a later question has the same ID with another scale, type or text,
     /// the earlier one is `<id>@<revision>`.
@@ -104,8 +113,14 @@ pub(crate) struct QuestionSummary {
     /// Empty for text and for `info` pages.
     pub counts: BTreeMap<String, u64>,
     /// NPS from -100 to 100, CSAT as the percentage of 4 and 5, or the mean of any other rating. `null` for other
-    /// questions, and if `count` is 0.
+    /// questions, and if `count` is 0. With `unit`, it is computed from the weighted answers.
     pub score: Option<f64>,
+    /// Number of units that have a valid answer. Present with `unit`. It is then the sample size of `score` and `shares`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub units: Option<u64>,
+    /// The weighted share of each key of `counts`, from 0 to 1. Present with `unit`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shares: Option<BTreeMap<String, f64>>,
     /// Present if an edit has removed the question or changed its scale.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub removed: Option<bool>,
@@ -136,6 +151,10 @@ pub(crate) struct QuestionProgress {
 /// the `null` group is kept too, and a tie goes to the value that sorts first. The values may then take up to 64 MiB,
 /// and the limit on groups still applies. An answer, a language or an event's property may have more values, but the
 /// choice of the largest is then approximate.
+///
+/// With `unit` or `sort`, no value counts as missing, and 100,000 values are the limit for every `by`. Such a summary is
+/// also rejected with 400 if its counts need more than 256 MiB, and with 503 until an upgraded cluster has switched to
+/// the formats of 0.9.0.
 #[utoipa::path(
     get, path = "/v1/campaigns/{id}/summary", tag = "campaigns", operation_id = "campaignSummary",
     params(schemas::CampaignPath, schemas::TimeRangeQuery, schemas::SummaryQuery),
@@ -146,36 +165,31 @@ pub(crate) struct QuestionProgress {
 )]
 pub async fn summary(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let _permit = api.limits.feeds.enter()?;
-    let query = Query::read(&request, &["from", "to", "match", "interval", "by", "top"])?;
+    let query = Query::read(&request, &["from", "to", "match", "interval", "by", "top", "sort", "unit"])?;
     let (interval, by) = read_grouping(&query)?;
-    let top = query.number("top", 1..=VALUES_MAX as u64)?.map(|top| top as usize);
-    if top.is_some() && by.is_none() {
-        return Err(input::bad("top", "requires `by`; hint: for example, `by=company&top=20`"));
-    }
+    let unit = read_unit(&query)?;
+    let ranking = Ranking::read(&query)?;
     let (campaign, selection) = select(&api, &campaigns, &request, &query, by.as_deref()).await?;
     let (questions, key) = (&selection.map.questions, by.as_deref().and_then(|by| by.strip_prefix(ANSWER_PREFIX)));
     if let Some(key) = key.filter(|key| !questions.is_empty() && questions.iter().all(|question| question.key != *key)) {
         warnings::warn_in_header(&request, format!("`by` names `{ANSWER_PREFIX}{key}`, but the campaign has no such question"));
     }
     let is_grouped = interval.is_some() || by.is_some();
-    let is_by_event_value = by.as_deref().is_some_and(|name| name.starts_with(EVENT_PREFIX));
-    let count = async {
-        match top {
-            Some(top) => campaigns.summary_of_largest(&selection, interval, by, top).await.map(|(tally, omitted)| (tally, Some(omitted))),
-            None if is_by_event_value => {
-                let (tally, omitted) = campaigns.summary_that_fits(&selection, interval, by).await?;
-                Ok((tally, (omitted > 0).then_some(omitted)))
-            }
-            None => campaigns.summary(&selection, interval, by).await.map(|tally| (tally, None)),
-        }
-    };
-    let (mut tally, omitted) = export::scan(async { count.await.map_err(|error| to_problem(&api, error)) }).await?;
+    let grouping = Grouping { interval, by, unit: unit.map(str::to_owned), top: ranking.top(&selection.map)? };
+    if grouping.needs_rows() && !api.rules(HOME).await?.reports_response_rows() {
+        return Err(api.unavailable(CallError::TooNew));
+    }
+    let count = campaigns.summarize(&selection, grouping);
+    let mut summary = export::scan(async { count.await.map_err(|error| to_problem(&api, error)) }).await?;
+    if let Some(unit) = unit.filter(|unit| is_never_recorded(&summary.tally, unit)) {
+        warnings::warn_in_header(&request, format!("no selected response has the attribute `{unit}`, so each is its own unit"));
+    }
     if !is_grouped {
-        tally.groups.entry(GroupKey::default()).or_default();
+        summary.tally.groups.entry(GroupKey::default()).or_default();
     }
     let expired_before = Some(campaigns.expired_before().await?.0).filter(|cutoff| *cutoff > campaign.created_at.0);
     let stop_count = campaign.is_tour().then_some(usize::from(campaign.spec().engagement.steps));
-    let body = json::line(&SummaryBody { omitted, expired_before, ..SummaryBody::new(questions, stop_count, tally, interval) });
+    let body = json::line(&SummaryBody { expired_before, ..SummaryBody::new(questions, stop_count, &summary, interval, unit.is_some()) });
     Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).content_type("application/json").body(body))
 }
 
@@ -188,16 +202,73 @@ fn read_grouping(query: &Query) -> Result<(Option<Interval>, Option<String>), Pr
         Some("quarter") => Some(Interval::Quarter),
         Some(_) => return Err(input::bad("interval", "must be day, week, month or quarter")),
     };
-    let by = query.text("by");
-    if by.is_some_and(|name| name.is_empty() || name.len() > BY_MAX_BYTES) {
-        return Err(input::bad("by", &format!("must be an attribute name of 1 to {BY_MAX_BYTES} bytes; hint: for example, `by=plan`")));
+    Ok((interval, read_name(query, "by", "plan")?.map(str::to_owned)))
+}
+
+fn read_name<'a>(query: &'a Query, parameter: &str, example: &str) -> Result<Option<&'a str>, Problem> {
+    let name = query.text(parameter);
+    if name.is_some_and(|name| name.is_empty() || name.len() > NAME_MAX_BYTES) {
+        let must = format!("must be an attribute name of 1 to {NAME_MAX_BYTES} bytes; hint: for example, `{parameter}={example}`");
+        return Err(input::bad(parameter, &must));
     }
-    Ok((interval, by.map(str::to_owned)))
+    Ok(name)
+}
+
+fn read_unit(query: &Query) -> Result<Option<&str>, Problem> {
+    let unit = read_name(query, "unit", "account.id")?;
+    if unit.is_some_and(|name| name.starts_with(ANSWER_PREFIX) || [BY_LANGUAGE, BY_TOPIC, BY_VARIANT].contains(&name)) {
+        return Err(input::bad("unit", "must be an attribute, not an answer, language, topic or variant; hint: use `by` for those"));
+    }
+    Ok(unit)
+}
+
+/// Returns whether there are responses, and it is certain that none has the attribute.
+fn is_never_recorded(tally: &Tally, attribute: &str) -> bool {
+    !tally.groups.is_empty() && tally.attributes.len() < ATTRIBUTES_MAX && !tally.attributes.contains(attribute)
+}
+
+/// The parameters `top` and `sort`.
+struct Ranking {
+    count: Option<usize>,
+    is_by_score: bool,
+}
+
+impl Ranking {
+    fn read(query: &Query) -> Result<Ranking, Problem> {
+        let count = query.number("top", 1..=VALUES_MAX as u64)?.map(|top| top as usize);
+        let is_by_score = match query.text("sort") {
+            None => false,
+            Some("score") => true,
+            Some(_) => return Err(input::bad("sort", "must be score")),
+        };
+        let has_by = query.text("by").is_some();
+        if is_by_score && !has_by {
+            return Err(input::bad("sort", "requires `by`; hint: for example, `by=account.id&sort=score&top=50`"));
+        }
+        if count.is_some() && !has_by {
+            return Err(input::bad("top", "requires `by`; hint: for example, `by=company&top=20`"));
+        }
+        Ok(Ranking { count, is_by_score })
+    }
+
+    fn top(&self, map: &QuestionMap) -> Result<Option<Top>, Problem> {
+        if !self.is_by_score {
+            return Ok(self.count.map(|count| Top { count, order: Order::Largest }));
+        }
+        let question = map.first_scored().ok_or_else(|| input::bad("sort", "requires a rating question, and the campaign has none"))?;
+        Ok(Some(Top { count: self.count.unwrap_or(VALUES_MAX), order: Order::LowestScore { question } }))
+    }
 }
 
 impl SummaryBody {
     /// `stop_count` is `None` unless the campaign is a tour.
-    fn new(questions: &[MappedQuestion], stop_count: Option<usize>, tally: Tally, interval: Option<Interval>) -> SummaryBody {
+    fn new(
+        questions: &[MappedQuestion],
+        stop_count: Option<usize>,
+        Summary { tally, weights, ranks, omitted }: &Summary,
+        interval: Option<Interval>,
+        is_weighted: bool,
+    ) -> SummaryBody {
         // A tally's lists end after the last question that has a count.
         let progress_of = |index: usize| tally.progress.get(index).copied().unwrap_or_default();
         let is_used = |index: usize| {
@@ -207,13 +278,17 @@ impl SummaryBody {
         let reported: Vec<(usize, &MappedQuestion)> =
             questions.iter().enumerate().filter(|(index, question)| !question.is_removed || is_used(*index)).collect();
         let group = |(key, group): (&GroupKey, &GroupTally)| {
+            let weights = is_weighted.then(|| weights.get(key).cloned().unwrap_or_default());
             let summary = |&(index, question): &(usize, &MappedQuestion)| {
-                (question.key.clone(), QuestionSummary::new(question, group.questions.get(index).cloned().unwrap_or_default()))
+                let counts = group.questions.get(index).cloned().unwrap_or_default();
+                let weights = weights.as_ref().map(|weights| weights.questions.get(index).cloned().unwrap_or_default());
+                (question.key.clone(), QuestionSummary::new(question, counts, weights.as_ref()))
             };
             SummaryGroup {
                 period: interval.zip(key.period).map(|(interval, day)| interval.label(day)),
                 value: key.value.clone(),
                 responses: group.responses,
+                units: weights.as_ref().map(|weights| weights.units),
                 questions: reported.iter().map(summary).collect(),
                 tour: stop_count.map(|count| TourCounts::of(group, questions.len(), count).into()),
             }
@@ -222,11 +297,14 @@ impl SummaryBody {
             let Progress { skipped, left, open } = progress_of(*index);
             (question.key.clone(), QuestionProgress { skipped, left, open })
         });
+        // Without ranks, the groups keep the order of their values.
+        let mut groups = Vec::from_iter(&tally.groups);
+        groups.sort_by_key(|(key, _)| (key.period, key.value.as_ref().and_then(|value| ranks.get(value)).copied()));
         SummaryBody {
-            groups: tally.groups.iter().map(group).collect(),
+            groups: groups.into_iter().map(group).collect(),
             attributes: tally.attributes.iter().cloned().collect(),
             progress: progress.collect(),
-            omitted: None,
+            omitted: *omitted,
             expired_before: None,
         }
     }
@@ -240,16 +318,29 @@ impl From<TourCounts> for TourSummary {
 }
 
 impl QuestionSummary {
-    fn new(question: &MappedQuestion, QuestionTally { count, invalid, counts }: QuestionTally) -> QuestionSummary {
+    fn new(
+        question: &MappedQuestion,
+        QuestionTally { count, invalid, counts }: QuestionTally,
+        weights: Option<&QuestionWeights>,
+    ) -> QuestionSummary {
         let counted = || question.labels.iter().zip(&counts).filter(|(_, count)| **count > 0);
         let removed_choices: Vec<String> = counted().filter(|(label, _)| label.is_removed).map(|(label, _)| label.key.clone()).collect();
+        let scored = weights.map_or(counts.as_slice(), |weights| weights.labels.as_slice());
         QuestionSummary {
             count,
             invalid,
             counts: counted().map(|(label, count)| (label.key.clone(), *count)).collect(),
-            score: question.question.score(&counts),
+            score: question.question.score(scored),
+            units: weights.map(|weights| weights.units),
+            shares: weights.map(|weights| shares_of(question, weights)),
             removed: question.is_removed.then_some(true),
             removed_choices: (!removed_choices.is_empty()).then_some(removed_choices),
         }
     }
+}
+
+fn shares_of(question: &MappedQuestion, weights: &QuestionWeights) -> BTreeMap<String, f64> {
+    let total = (weights.units * UNIT_WEIGHT) as f64;
+    let selected = question.labels.iter().zip(&weights.labels).filter(|(_, weight)| **weight > 0);
+    selected.map(|(label, weight)| (label.key.clone(), (*weight as f64 / total * SHARE_SCALE).round() / SHARE_SCALE)).collect()
 }

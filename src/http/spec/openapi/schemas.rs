@@ -301,9 +301,18 @@ pub(crate) struct SummaryQuery {
     /// or by a question with `answer.<id>`. In a built-in view, an invalid answer or language counts as missing.
     #[param(min_length = 1, max_length = 1024)]
     by: Option<String>,
-    /// Keep only this many values of `by`: those with the most responses in the whole range. Requires `by`.
+    /// Keep only this many values of `by`: those with the most responses in the whole range, or the first ones of
+    /// `sort`. Requires `by`.
     #[param(minimum = 1, maximum = 500)]
     top: Option<u16>,
+    /// `score` ranks the values of `by` by their score in the first rating question, lowest first. It leaves out the
+    /// responses without a value, and `top` defaults to 500. Requires `by`.
+    #[param(pattern = "^score$")]
+    sort: Option<String>,
+    /// Give each value of this attribute, such as `account.id`, a weight of one in scores and shares. The weight is
+    /// divided among its answers to a question. A response without a value is its own unit.
+    #[param(min_length = 1, max_length = 1024)]
+    unit: Option<String>,
 }
 
 /// Responses as CSV, with a header row. The columns are `user`, `window`, `state`, `step`, `revision`, `started_at` and

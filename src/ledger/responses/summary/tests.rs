@@ -5,6 +5,8 @@ use serde_json::json;
 use super::*;
 use crate::ledger::model::{Payload, UserId, WindowId};
 use crate::ledger::responses::questions::Question;
+use crate::ledger::responses::rows::RowWriter;
+use crate::ledger::responses::weights::{GroupCounts, QuestionWeights, UNIT_WEIGHT};
 use crate::ledger::responses::{ResponseKey, ResponseRecord};
 
 fn payload(value: &Value) -> Payload {
@@ -164,4 +166,38 @@ fn rarest_values_count_as_missing_beyond_the_limits() {
         tally.keep_frequent_values(values_max, groups_max);
         assert_eq!(responses_by_value(&tally), json!([[null, 2], ["de", 1], ["zh-Hans", 2]]));
     }
+}
+
+/// Counts the rows of responses that all belong to one account.
+fn count_account(spec: &SummarySpec, responses: &mut [Response]) -> GroupCounts {
+    let mut writer = RowWriter::new(spec, Some("account.id"));
+    for response in responses {
+        response.record.attributes = Some(payload(&json!({"account.id": 7})));
+        writer.add(response);
+    }
+    let mut counts = GroupCounts::default();
+    for row in writer.finish().0 {
+        counts.add(&row);
+    }
+    counts
+}
+
+#[test]
+fn weight_is_divided_among_valid_answers_without_duplicates() {
+    let spec = spec(&json!([{"id": "q", "type": "some", "choices": [{"id": "a"}, {"id": "b"}, {"id": "c"}]}]));
+    let answers = [json!(["a", "b"]), json!(["a"]), json!(["a"]), json!(["x"]), json!(null), json!(["c"])];
+    let mut responses = answers.map(|answer| response(1, &json!({"q": answer})));
+    responses[5].record.is_superseded = true;
+    let counts = count_account(&spec, &mut responses);
+    assert_eq!(counts.weights().questions, [QuestionWeights { units: 1, labels: vec![UNIT_WEIGHT, UNIT_WEIGHT / 3] }]);
+    assert_eq!(counts.tally(), tally(&spec, &responses).groups[&GroupKey::default()]);
+}
+
+#[test]
+fn rows_keep_the_stops_of_a_tour() {
+    let spec = SummarySpec::default();
+    let mut responses = [json!(["seen", "missing"]), json!(["seen"])].map(|stops| response(1, &json!({"$stops": stops})));
+    let counts = count_account(&spec, &mut responses);
+    assert_eq!((counts.weights().units, counts.tally().questions.len()), (1, 3));
+    assert_eq!(counts.tally(), tally(&spec, &responses).groups[&GroupKey::default()]);
 }
