@@ -11,7 +11,7 @@ use super::target::{Permission, Target};
 use super::time_range::RangeOptions;
 use super::{input, output, value_parsers};
 use crate::client::results::WORKBOOK;
-use crate::client::{Pieces, QuestionSummary, ResponseExport, ResponseSearch, Summary, SummaryGroup, SummaryQuery};
+use crate::client::{Pieces, QuestionSummary, ResponseExport, ResponseSearch, Summary, SummaryGroup, SummaryOptions, SummaryQuery};
 
 const REMOVED: &str = " (removed)";
 const INTERRUPTED: &str = "the download was interrupted; hint: run the command again";
@@ -84,9 +84,15 @@ pub(super) struct Summarize {
     /// Group by this attribute, such as plan, by '$variant', by '$topic', by the survey's language with '$lang', or by a question such as answer.nps
     #[arg(long, value_name = "ATTRIBUTE", value_parser = value_parsers::text)]
     by: Option<String>,
-    /// Keep only this many values of --by, those with the most responses
+    /// Keep only this many values of --by, those with the most responses or the first ones of --sort
     #[arg(long, value_name = "COUNT", requires = "by", value_parser = input::whole::<u16>(1..=500))]
     top: Option<u16>,
+    /// List the values of --by with the lowest score in the first rating question first
+    #[arg(long, requires = "by", value_parser = ["score"])]
+    sort: Option<String>,
+    /// Count each value of this attribute, such as account.id, once in scores and shares
+    #[arg(long, value_name = "ATTRIBUTE", value_parser = value_parsers::text)]
+    unit: Option<String>,
     /// Print the response as JSON
     #[arg(long)]
     json: bool,
@@ -171,12 +177,15 @@ impl Summarize {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         let query = SummaryQuery { range: self.filter.range.range()?, interval: self.interval.clone(), by: self.by.clone() };
         let condition = self.filter.condition.clone().map(Value::Object);
-        let summary = self.target.api(Permission::Read)?.summary_of_largest(&self.id, &query, condition.as_ref(), self.top).await?;
+        let options = SummaryOptions { condition, top: self.top, sort: self.sort.clone(), unit: self.unit.clone() };
+        let summary = self.target.api(Permission::Read)?.summary_with(&self.id, &query, &options).await?;
         output::warnings(&summary.warnings);
         if self.json {
             return output::data(escape::line(&serde_json::to_string(&summary)?));
         }
-        let is_unused = !summary.groups.is_empty() && summary.groups.iter().all(|group| group.value.is_none());
+        // `--sort` leaves out the responses without a value.
+        let has_responses = !summary.groups.is_empty() || summary.omitted.is_some_and(|count| count > 0);
+        let is_unused = has_responses && summary.groups.iter().all(|group| group.value.is_none());
         if let Some(by) = self.by.as_ref().filter(|_| is_unused) {
             output::note(format_args!("warning: no response in this range has the attribute {by:?}"));
         }
@@ -243,7 +252,9 @@ fn stop_rows(summary: &Summary, query: &SummaryQuery) -> Vec<Vec<String>> {
 /// Returns a heading and one row per group and question.
 fn score_rows(summary: &Summary, query: &SummaryQuery) -> Vec<Vec<String>> {
     let keys = key_headings(query);
-    let mut rows: Vec<Vec<String>> = vec![keys.chain(cells(["RESPONSES", "QUESTION", "VALID", "INVALID", "SCORE", "COUNTS"])).collect()];
+    let is_weighted = summary.groups.iter().any(|group| group.units.is_some());
+    let figures = if is_weighted { cells(["UNITS", "SCORE", "SHARES"]) } else { cells(["SCORE", "COUNTS"]) };
+    let mut rows: Vec<Vec<String>> = vec![keys.chain(cells(["RESPONSES", "QUESTION", "VALID", "INVALID"])).chain(figures).collect()];
     for group in &summary.groups {
         let start: Vec<String> = key_cells(group, query).chain([group.responses.to_string()]).collect();
         rows.extend(group.questions.iter().map(|(id, question)| [start.clone(), question_cells(id, question)].concat()));
@@ -255,19 +266,20 @@ fn score_rows(summary: &Summary, query: &SummaryQuery) -> Vec<Vec<String>> {
 }
 
 fn question_cells(id: &str, question: &QuestionSummary) -> Vec<String> {
-    let mut counts: Vec<(&String, &u64)> = question.counts.iter().collect();
+    let mut figures: Vec<(&String, String)> = match &question.shares {
+        Some(shares) => shares.iter().map(|(label, share)| (label, format!("{:.1}%", 100.0 * share))).collect(),
+        None => question.counts.iter().map(|(label, count)| (label, count.to_string())).collect(),
+    };
     // Ratings sort as numbers, so that 10 follows 9.
-    counts.sort_by_key(|(label, _)| label.parse::<u32>().ok());
+    figures.sort_by_key(|(label, _)| label.parse::<u32>().ok());
     let mark = |label: &String| if question.removed_choices.contains(label) { REMOVED } else { "" };
-    let counts: Vec<String> = counts.iter().map(|(label, count)| format!("{label}={count}{}", mark(label))).collect();
+    let figures: Vec<String> = figures.iter().map(|(label, figure)| format!("{label}={figure}{}", mark(label))).collect();
     let score = question.score.map_or_else(|| "-".to_owned(), |score| score.to_string());
-    vec![
-        id.to_owned() + if question.removed { REMOVED } else { "" },
-        question.count.to_string(),
-        question.invalid.to_string(),
-        score,
-        counts.join(" "),
-    ]
+    let name = id.to_owned() + if question.removed { REMOVED } else { "" };
+    let mut row = vec![name, question.count.to_string(), question.invalid.to_string()];
+    row.extend(question.units.map(|units| units.to_string()));
+    row.extend([score, figures.join(" ")]);
+    row
 }
 
 fn cells<const N: usize>(texts: [&str; N]) -> Vec<String> {
@@ -304,6 +316,18 @@ mod tests {
         ];
         assert_eq!(report(&summary, &SummaryQuery { by: Some("plan".to_owned()), ..SummaryQuery::default() }), expected.join("\n"));
         assert_eq!(serde_json::to_value(&summary).unwrap()["groups"][0]["tour"], tour);
+    }
+
+    #[test]
+    fn weighted_report_has_units_and_shares() {
+        let nps = json!({"count": 9, "invalid": 0, "counts": {"10": 8, "6": 1}, "score": 0.0, "units": 2, "shares": {"10": 0.5, "6": 0.5}});
+        let group = json!({"period": null, "value": null, "responses": 9, "units": 2, "questions": {"nps": nps}});
+        let summary = serde_json::from_value(json!({"groups": [group], "attributes": [], "progress": {}})).unwrap();
+        let expected = [
+            "RESPONSES  QUESTION  VALID  INVALID  UNITS  SCORE  SHARES",
+            "9          nps       9      0        2      0      6=50.0% 10=50.0%",
+        ];
+        assert_eq!(report(&summary, &SummaryQuery::default()), expected.join("\n"));
     }
 
     #[test]

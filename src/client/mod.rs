@@ -78,7 +78,8 @@ pub use pieces::Pieces;
 pub use publish::{BulkItem, BulkPublished, IntoPayload, ManyItem, Publish, Published};
 pub use raw::{Answer, Verb};
 pub use results::{
-    QuestionProgress, QuestionSummary, ResponseExport, ResponseSearch, ResponsesQuery, Summary, SummaryGroup, SummaryQuery, TimeRange,
+    QuestionProgress, QuestionSummary, ResponseExport, ResponseSearch, ResponsesQuery, Summary, SummaryGroup, SummaryOptions, SummaryQuery,
+    TimeRange,
 };
 pub use revisions::{AppliedCampaign, CampaignDefinition, CampaignRevision, PutCondition, SaveOptions};
 pub use settings::{Cap, TeamSettings};

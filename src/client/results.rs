@@ -63,19 +63,32 @@ pub struct SummaryQuery {
     pub by: Option<String>,
 }
 
+/// Further parameters for [`Api::summary_with`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct SummaryOptions {
+    /// A condition on `answer.<question>` and attributes.
+    pub condition: Option<Value>,
+    /// Keep only this many values of `by`: the largest, or the first ones of `sort`. 1 to 500.
+    pub top: Option<u16>,
+    /// `score` ranks the values of `by` by their score in the first rating question, lowest first.
+    pub sort: Option<String>,
+    /// Give each value of this attribute, such as `account.id`, a weight of one in scores and shares.
+    pub unit: Option<String>,
+}
+
 /// The counts and scores of a campaign's responses.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Summary {
-    /// Sorted by period, then by value.
+    /// Sorted by period, then by value, or by rank with `sort`.
     pub groups: Vec<SummaryGroup>,
     /// The attribute names in the range, at most 100.
     pub attributes: Vec<String>,
     /// By question ID, for the whole range.
     pub progress: BTreeMap<String, QuestionProgress>,
-    /// The sum of the counts of the values that `top` leaves out.
+    /// The number of responses in the groups that `top` or `sort` leaves out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) omitted: Option<u64>,
+    pub omitted: Option<u64>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
 }
@@ -89,6 +102,9 @@ pub struct SummaryGroup {
     /// `None` without `by`, and for responses that lack the attribute.
     pub value: Option<String>,
     pub responses: u64,
+    /// The number of units that have a response. `None` without `unit`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub units: Option<u64>,
     /// By question ID.
     pub questions: BTreeMap<String, QuestionSummary>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -124,8 +140,14 @@ pub struct QuestionSummary {
     pub invalid: u64,
     /// By rating or choice ID.
     pub counts: BTreeMap<String, u64>,
-    /// `None` unless the question is a rating with valid answers.
+    /// `None` unless the question is a rating with valid answers. With `unit`, it is weighted.
     pub score: Option<f64>,
+    /// The number of units that have a valid answer. `None` without `unit`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub units: Option<u64>,
+    /// The weighted share of each key of `counts`, from 0 to 1. `None` without `unit`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shares: Option<BTreeMap<String, f64>>,
     /// Whether an edit has removed the question or changed its scale.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub removed: bool,
@@ -226,24 +248,23 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`]. Codes include `not_found`.
     pub async fn filtered_summary(&self, id: &str, query: &SummaryQuery, condition: Option<&Value>) -> Result<Summary, ApiError> {
-        self.summary_of_largest(id, query, condition, None).await
+        self.summary_with(id, query, &SummaryOptions { condition: condition.cloned(), ..SummaryOptions::default() }).await
     }
 
-    /// Like [`Api::filtered_summary`]. With `top`, it keeps only that many values of `by`.
-    pub(crate) async fn summary_of_largest(
-        &self,
-        id: &str,
-        query: &SummaryQuery,
-        condition: Option<&Value>,
-        top: Option<u16>,
-    ) -> Result<Summary, ApiError> {
-        let condition = condition.map(Value::to_string);
-        let top = top.map(|top| top.to_string());
+    /// Like [`Api::campaign_summary`], with a condition, a ranking of the groups, or weights.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. Codes include `not_found`.
+    pub async fn summary_with(&self, id: &str, query: &SummaryQuery, options: &SummaryOptions) -> Result<Summary, ApiError> {
+        let condition = options.condition.as_ref().map(Value::to_string);
+        let top = options.top.map(|top| top.to_string());
         let parameters = [
             ("match", condition.as_deref()),
             ("interval", query.interval.as_deref()),
             ("by", query.by.as_deref()),
             ("top", top.as_deref()),
+            ("sort", options.sort.as_deref()),
+            ("unit", options.unit.as_deref()),
         ];
         let path = query.range.query(&format!("{}/summary", path(id)), &parameters);
         self.json_with_warnings(self.request(Method::GET, &path), |summary: &mut Summary| &mut summary.warnings).await

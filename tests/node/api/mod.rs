@@ -1,5 +1,6 @@
 //! The HTTP API: users, campaigns, withdrawal, erasure, the outcome feed, webhooks, limits, roles and errors.
 
+mod accounts;
 mod archives;
 mod audiences;
 mod audit;

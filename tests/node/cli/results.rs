@@ -12,6 +12,7 @@ use crate::support::device::Device;
 use crate::support::fresh;
 use crate::support::node::{ADMIN_KEY, PUBLISH_KEY, READ_KEY};
 use crate::support::runner::{CommandOutput, binary, run, run_on_terminal};
+use crate::support::survey::Survey;
 use crate::workbook::{self, MEDIA_TYPE};
 
 const SURVEY: &str = r#"{"kind":"survey","questions":[{"id":"nps","type":"rating","score":"nps","title":"Recommend us?"},{"id":"why","type":"text","title":"Why?"}]}"#;
@@ -92,6 +93,20 @@ async fn summary_is_a_table_or_json() {
     let summary = parsed(&campaign(&["summary", &id, "--interval", "month", "--by", "plan", "--json"], READ_KEY));
     let group = &summary["groups"][0];
     assert!(group["period"].is_string() && group["value"].is_null() && group["questions"]["nps"]["score"] == 100.0, "{summary}");
+}
+
+#[tokio::test]
+async fn summary_weights_and_sorts_accounts() {
+    let survey = Survey::start(common().address_of(), &fresh("survey")).await;
+    for (account, rating) in [("big", 10), ("big", 10), ("small", 0)] {
+        survey.respond(&survey.user(&fresh("user")).with("account.id", json!(account)), 2, &json!({"nps": rating})).await;
+    }
+    let has_row = |options: &[&str], row: &str| {
+        let table = campaign(&[&["summary", survey.id.as_str()], options].concat(), READ_KEY).stdout;
+        assert!(table.lines().nth(1).is_some_and(|line| line.split_whitespace().eq(row.split(' '))), "{table}");
+    };
+    has_row(&["--unit", "account.id"], "3 nps 3 0 2 0 0=50.0% 10=50.0%");
+    has_row(&["--by", "account.id", "--sort", "score"], "small 1 nps 1 0 -100 0=1");
 }
 
 #[test]
