@@ -27,6 +27,7 @@ mod plot;
 mod run;
 
 pub(crate) use error::BenchError;
+pub(crate) use jobs::accounts::run_accounts;
 pub(crate) use jobs::campaign::{run_acked, run_personalized};
 pub(crate) use jobs::experiment::run_experiment;
 pub(crate) use jobs::freeing::run_freeing;

@@ -259,6 +259,15 @@ fn responses_are_measured() {
 
 #[test]
 #[ignore = "slow"]
+fn summaries_of_accounts_are_measured() {
+    let report = run_job(&["answers", "--memory", "--shards", "2", "--responses", "200", "--accounts", "70"], "300ms");
+    for key in ["plain_half_s", "weighted_all_s", "lowest_all_s"] {
+        assert!(metric(&report, key) > 0.0, "{key}: {report}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
 fn growth_is_a_series_of_runs() {
     let growth = expect_results(&["growth", "--memory", "--users", "200", "--nodes", "1", "--shards", "4", "--writers", "8"], |report| {
         metric(report, "users_2_4_1_cpu_us") > 0.0 && metric(report, "shards_200_1_1_per_second") > 1.0

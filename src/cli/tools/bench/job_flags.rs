@@ -41,6 +41,9 @@ impl JobFlags {
         if self.answers.responses.is_some() {
             require_job(job, Job::Answers, "--responses")?;
         }
+        if self.answers.accounts.is_some() {
+            require_job(job, Job::Answers, "--accounts")?;
+        }
         if self.absent.experiment {
             require_job(job, Job::Absent, "--experiment")?;
         }
@@ -127,6 +130,9 @@ pub(super) struct AnswersFlags {
     /// Number of responses that `answers` loads into the response store, and expires [default: 100000]
     #[arg(long, value_name = "COUNT", value_parser = input::whole::<usize>(1..=100_000_000))]
     responses: Option<usize>,
+    /// Run `answers` with responses from this many accounts, and measure only the summaries that weight or rank them
+    #[arg(long, value_name = "COUNT", value_parser = input::whole::<usize>(1..=100_000))]
+    pub(super) accounts: Option<usize>,
 }
 
 impl AnswersFlags {

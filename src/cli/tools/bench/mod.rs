@@ -96,7 +96,10 @@ impl Bench {
         match options.job {
             Job::Deliver if !flags.deliver.pid.is_empty() => bench::run_with_pids(options, &flags.deliver.pid, progress).await,
             Job::Absent if flags.absent.experiment => bench::run_experiment(options, progress).await,
-            Job::Answers => bench::run_answers(options, flags.answers.response_count(), progress).await,
+            Job::Answers => match flags.answers.accounts {
+                Some(count) => bench::run_accounts(options, flags.answers.response_count(), count, progress).await,
+                None => bench::run_answers(options, flags.answers.response_count(), progress).await,
+            },
             Job::PageViews => match flags.page_views.conditions {
                 Some(count) => bench::run_conditions(options, count, progress).await,
                 None if flags.page_views.waiting_survey => bench::run_waiting_survey(options, progress).await,

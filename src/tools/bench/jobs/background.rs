@@ -6,22 +6,22 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use super::absent::{CONCURRENCY, await_reply, device, setup_rejected};
-use super::survey::propose_for_offer;
+use super::absent::device;
+use super::survey::{VISITS_MAX, Visit, visit};
 use super::{campaign, deliver};
-use crate::ledger::Command;
-use crate::ledger::model::command::{Ack, Attach, By, Departure};
+use crate::ledger::model::command::Attach;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{ConnectionId, EdgeId, EngagementId, UserId};
 use crate::tools::bench::BenchError;
-use crate::tools::bench::in_process::{InProcessCluster, propose};
+use crate::tools::bench::in_process::InProcessCluster;
 use crate::tools::bench::options::{Options, Own};
 use crate::tools::bench::report::Report;
 use crate::tools::bench::run::{Show, Stage, user_name};
 use crate::tools::bench::target_nodes::TargetNodes;
 use crate::util::clock;
 
-const CONFIGURATION: &str =
+/// Limits under which the nodes store any number of users and responses.
+pub(super) const CONFIGURATION: &str =
     "[limits]\nledger_bytes_per_shard = \"64GiB\"\n[responses]\nmax_bytes = \"1024GiB\"\nmax_bytes_in_memory = \"1024GiB\"\n";
 /// The connected users who receive the other deliveries.
 const CONNECTED_COUNT: usize = 200;
@@ -51,26 +51,15 @@ impl<'a> Background<'a> {
     /// Lets each user connect, complete the campaign and leave.
     pub(super) async fn complete_campaign(&self, user_count: usize, mut data: impl FnMut() -> Option<Payload>) -> Result<(), BenchError> {
         let id = EngagementId::parse(campaign::ID).expect("valid ID");
-        let step = CONCURRENCY / 2;
-        for done in (0..user_count).step_by(step) {
+        for done in (0..user_count).step_by(VISITS_MAX) {
             (self.show)(Stage::Count { done: done as u64, all: user_count as u64, what: "users" });
-            let mut visits = Vec::with_capacity(step);
-            for number in CONNECTED_COUNT + done..CONNECTED_COUNT + user_count.min(done + step) {
-                let user = UserId::parse(&user_name(number)).expect("generated user IDs are valid");
-                let connection = ConnectionId { edge: EdgeId(1), number: number as u64 };
-                let attach = Command::Attach { user: user.clone(), attach: Attach::new(device(number), connection) };
-                visits.push((propose_for_offer(self.cluster.owner_of(&user), attach), user, device(number), connection));
-            }
-            let mut replies = Vec::with_capacity(CONCURRENCY);
-            for (offer, user, device, connection) in visits {
-                let ack = Ack::new(id.clone(), offer.await.ok().flatten().ok_or_else(setup_rejected)?, 1, data());
-                let owner = self.cluster.owner_of(&user);
-                replies.push(propose(owner, Command::Ack { user: user.clone(), by: By::posted(device.clone()), ack }));
-                replies.push(propose(owner, Command::Detach { user, device, connection, departure: Departure::Closed }));
-            }
-            for reply in replies {
-                await_reply(reply).await?;
-            }
+            let numbers = CONNECTED_COUNT + done..CONNECTED_COUNT + user_count.min(done + VISITS_MAX);
+            let visits = numbers.map(|number| Visit {
+                user: UserId::parse(&user_name(number)).expect("generated user IDs are valid"),
+                attach: Attach::new(device(number), ConnectionId { edge: EdgeId(1), number: number as u64 }),
+                data: data(),
+            });
+            visit(&self.cluster, &id, 1, visits.collect()).await?;
         }
         // A new cluster runs one scan, which must not overlap the measurement.
         self.wait_for_scans().await

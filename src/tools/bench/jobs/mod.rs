@@ -15,6 +15,7 @@ mod background;
 pub(super) mod freeing;
 mod retention;
 pub(super) mod answers;
+pub(super) mod accounts;
 pub(super) mod response_store;
 pub(super) mod survey;
 pub(super) mod growth;

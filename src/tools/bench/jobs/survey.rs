@@ -2,8 +2,10 @@
 //! over HTTP.
 //!
 //! Each respondent has one device and two attributes. A response takes two commands: a reset, which offers the survey
-//! again and removes the ledger's record of the previous round, and an ack of the last step.
+//! again and removes the ledger's record of the previous round, and an ack of the last step. The users of
+//! accounts instead connect, answer once and leave.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,12 +17,12 @@ use serde_json::json;
 use serde_json::value::to_raw_value;
 use tokio::sync::oneshot;
 
-use super::absent::{PendingReply, await_reply, device, setup_rejected};
+use super::absent::{CONCURRENCY, PendingReply, await_reply, device, setup_rejected};
 use super::response_store::anonymous_bytes;
 use crate::client::results::WORKBOOK;
-use crate::client::{Api, ResponseSearch, SummaryQuery};
+use crate::client::{Api, ResponseSearch, Summary, SummaryOptions, SummaryQuery};
 use crate::interfaces::{Propose as _, Read as _};
-use crate::ledger::model::command::{Ack, Attach, By};
+use crate::ledger::model::command::{Ack, Attach, By, Departure};
 use crate::ledger::model::effect::Action;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{ConnectionId, EdgeId, EngagementId, UserId, WindowId};
@@ -37,6 +39,16 @@ const STEPS: u32 = 2;
 const PLANS: [&str; 3] = ["free", "pro", "team"];
 const COUNTRIES: [&str; 5] = ["br", "de", "in", "jp", "us"];
 pub(crate) const SEED: u64 = 20_261_219;
+pub(super) const ACCOUNT_TAG: &str = "account.id";
+/// The most users for one call of [`visit`]. Each has two commands in flight.
+pub(super) const VISITS_MAX: usize = CONCURRENCY / 2;
+
+/// A user who connects, answers a campaign and leaves.
+pub(super) struct Visit {
+    pub user: UserId,
+    pub attach: Attach,
+    pub data: Option<Payload>,
+}
 
 pub(crate) struct Survey<'a> {
     cluster: &'a InProcessCluster,
@@ -93,6 +105,19 @@ impl<'a> Survey<'a> {
         Ok(())
     }
 
+    /// Adds one response for each of these new users, who belong to the accounts in turn.
+    pub(super) async fn answer_in_accounts(&mut self, numbers: Range<usize>, account_count: usize) -> Result<(), BenchError> {
+        let mut visits = Vec::with_capacity(numbers.len());
+        for number in numbers {
+            let account = number % account_count;
+            let account_id = format!("{account:08x}-0000-4000-8000-00000000000a");
+            let tags = Tags::new([(ACCOUNT_TAG, account_id.as_str()), ("plan", PLANS[account % PLANS.len()])]).expect("valid tags");
+            let data = Some(answer(&mut self.rng, self.answer_bytes));
+            visits.push(Visit { user: respondent(number), attach: Attach { tags, ..hello(number) }, data });
+        }
+        visit(self.cluster, &self.id, STEPS, visits).await
+    }
+
     /// Resets the survey for a user. The receiver yields the window of the new offer.
     fn offer_again(&self, user: &UserId) -> oneshot::Receiver<Option<WindowId>> {
         propose_for_offer(self.cluster.owner_of(user), Command::Reset { user: user.clone(), id: self.id.clone() })
@@ -131,14 +156,40 @@ impl<'a> Survey<'a> {
 
     /// Requests a summary. Returns the number of responses in it and the time taken.
     pub(crate) async fn summarize(&self, query: &SummaryQuery) -> Result<(u64, Duration), BenchError> {
+        let (summary, took) = self.time_summary(query, &SummaryOptions::default()).await?;
+        Ok((summary.groups.iter().map(|group| group.responses).sum(), took))
+    }
+
+    /// Requests a summary. Returns it with the time taken.
+    pub(super) async fn time_summary(&self, query: &SummaryQuery, options: &SummaryOptions) -> Result<(Summary, Duration), BenchError> {
         let started = clock::monotonic();
-        let summary = self.api.campaign_summary(ID, query).await?;
-        Ok((summary.groups.iter().map(|group| group.responses).sum(), clock::monotonic().saturating_duration_since(started)))
+        let summary = self.api.summary_with(ID, query, options).await?;
+        Ok((summary, clock::monotonic().saturating_duration_since(started)))
     }
 }
 
+/// Connects each user, acks this step of the campaign that the user is offered, and disconnects.
+pub(super) async fn visit(cluster: &InProcessCluster, id: &EngagementId, step: u32, visits: Vec<Visit>) -> Result<(), BenchError> {
+    let mut offers = Vec::with_capacity(visits.len());
+    for Visit { user, attach, .. } in &visits {
+        offers.push(propose_for_offer(cluster.owner_of(user), Command::Attach { user: user.clone(), attach: attach.clone() }));
+    }
+    let mut replies = Vec::with_capacity(2 * visits.len());
+    for (Visit { user, attach, data }, offer) in visits.into_iter().zip(offers) {
+        let ack = Ack::new(id.clone(), offer.await.ok().flatten().ok_or_else(setup_rejected)?, step, data);
+        let owner = cluster.owner_of(&user);
+        replies.push(propose(owner, Command::Ack { user: user.clone(), by: By::posted(attach.device.clone()), ack }));
+        let detach = Command::Detach { user, device: attach.device, connection: attach.connection, departure: Departure::Closed };
+        replies.push(propose(owner, detach));
+    }
+    for reply in replies {
+        await_reply(reply).await?;
+    }
+    Ok(())
+}
+
 /// Proposes a command. The receiver yields the window of the offer that it causes.
-pub(super) fn propose_for_offer(owner: &Arc<Shards>, command: Command) -> oneshot::Receiver<Option<WindowId>> {
+fn propose_for_offer(owner: &Arc<Shards>, command: Command) -> oneshot::Receiver<Option<WindowId>> {
     let (sender, receiver) = oneshot::channel();
     let done = move |result: Result<Applied, _>| {
         let window = result.into_iter().flat_map(|applied| applied.effects).find_map(|effect| match effect.action {
