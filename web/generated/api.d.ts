@@ -2209,6 +2209,10 @@ export interface components {
             removed?: boolean | null;
             removed_choices?: string[] | null;
             score?: number | null;
+            shares?: {
+                [key: string]: number;
+            } | null;
+            units?: number | null;
         };
         ReadTo: {
             cursor: string;
@@ -2399,6 +2403,7 @@ export interface components {
             };
             responses: number;
             tour?: components["schemas"]["TourSummary"] | null;
+            units?: number | null;
             value?: string | null;
         };
         SurveyPreview: {
@@ -5105,6 +5110,8 @@ export interface operations {
                 interval?: string;
                 by?: string;
                 top?: number;
+                sort?: string;
+                unit?: string;
             };
             header?: never;
             path: {

@@ -7,9 +7,10 @@ import { Badge } from "@/ui/Notice";
 import { Card, Loaded } from "@/ui/Page";
 import type { Column } from "@/ui/Table";
 import { buttonsOf } from "./clicks";
-import type { Filter, Selection } from "./filters/filter";
+import type { Filter, WeightedSelection } from "./filters/filter";
 import { ResponsesLink } from "./filters/ResponsesLink";
 import {
+  basisOf,
   findMetric,
   formatMetric,
   type Metric,
@@ -56,6 +57,8 @@ function relatedMetrics(metric: Metric): Metric[] {
   return [...metricsOf(question), { id: "answers", label: "Answers", read, format: formatNumber }];
 }
 
+const ACCOUNTS: Metric = { id: "units", label: "Accounts", read: (group) => group?.units ?? 0, format: formatNumber };
+
 function columnsOf(by: string, metrics: Metric[], questions: ResultQuestion[]): Column<Group>[] {
   return [
     {
@@ -75,7 +78,7 @@ function columnsOf(by: string, metrics: Metric[], questions: ResultQuestion[]): 
 /** Compares the groups of the trend's split, or else the variants, over the whole date range. */
 export function Comparison(props: {
   campaign: Campaign;
-  selection: Selection;
+  selection: WeightedSelection;
   questions: ResultQuestion[];
   /** Defaults to the metrics of the questions. */
   metrics?: Metric[];
@@ -89,9 +92,11 @@ export function Comparison(props: {
   const metric = findMetric(params.get("metric"), props.questions, props.metrics);
   const metrics = props.metrics?.filter(({ subject }) => !subject || subject === metric.subject) ?? [
     ...(buttons ? metricsOf(buttons) : relatedMetrics(metric)),
+    ...(props.selection.unit ? [ACCOUNTS] : []),
     RESPONSES,
   ];
-  const basis = metrics.find((one) => one.basis)?.basis;
+  const share = metrics.find((one) => one.basis);
+  const basis = share && basisOf(share, split.data?.groups ?? []);
   const description = buttons
     ? "Numbers of clicks. There are no rates, because only users who click are recorded with their attributes."
     : metric.subject && `${metric.subject}${basis ? ` · Percentages are shares of the group's ${basis}` : ""}`;

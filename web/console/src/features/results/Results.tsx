@@ -9,14 +9,15 @@ import { isEditable } from "@/features/history/stored";
 import { safeName } from "@/lib/files";
 import { plural } from "@/lib/format";
 import { campaignPath } from "@/lib/paths";
-import { Notice } from "@/ui/Notice";
+import { ErrorNotice, Notice } from "@/ui/Notice";
+import { AccountSwitch, Accounts } from "./Accounts";
 import { Comparison } from "./Comparison";
 import { buttonsOf, countClicks } from "./clicks";
 import { Comments } from "./comments/Comments";
 import { assignmentsOf, Downloads } from "./Downloads";
 import { EmptyResults } from "./EmptyResults";
 import { Funnel } from "./Funnel";
-import { readFilters } from "./filters/filter";
+import { ACCOUNT, readFilters } from "./filters/filter";
 import { exportRequest, useResponses, useSummary, withCountsOf } from "./queries";
 import { answerTo } from "./questions/answers";
 import { GridCard } from "./questions/GridCard";
@@ -56,7 +57,9 @@ export function Results({ campaign }: { campaign: Campaign }): ReactNode {
 
 function ResponseResults(data: ResponseData): ReactNode {
   const { campaign, filters, summary, questions, attributes, commentFields } = data;
-  const { selection, isActive: isFiltered } = filters;
+  const { selection, unit, isActive: isFiltered } = filters;
+  // Without a unit, this is the same request as `summary`.
+  const weighted = useSummary(campaign, { ...selection, unit });
   const quoted = questions.filter(
     ({ type, key }) => type === "text" && !commentFields.some(({ name }) => name === `answer.${key}`),
   );
@@ -69,10 +72,14 @@ function ResponseResults(data: ResponseData): ReactNode {
   const removed = countRemoved(counted, clicks);
   const hasRemoved = removed > 0;
   const shown = isFiltered || hasRemoved ? null : counted.totals.shown;
-  const shared = { campaign, selection, questions };
+  const shared = { campaign, selection: { ...selection, unit }, questions };
+  const hasAccounts = Boolean(unfiltered?.attributes.includes(ACCOUNT));
+  const hasShares = questions.some(({ type }) => ["rating", "one", "some"].includes(type));
   return (
     <>
-      <ResponseStats {...{ campaign, counted, questions, filters, total, clicks }} group={summary.data?.groups[0]} />
+      {(unit || (hasAccounts && hasShares)) && <AccountSwitch isOn={Boolean(unit)} />}
+      {unit && <ErrorNotice error={weighted.error} />}
+      <ResponseStats {...{ campaign, counted, questions, filters, total, clicks }} group={weighted.data?.groups[0]} />
       {hasRemoved && (
         <Notice>
           At least {plural(removed, "response was", "responses were")} removed by deletion, retention or the erasure of
@@ -89,9 +96,10 @@ function ResponseResults(data: ResponseData): ReactNode {
         </div>
         <Comparison {...shared} />
       </div>
+      {hasAccounts && <Accounts {...data} />}
       <Comments {...data} />
       <div className="columns result-questions">
-        {summary.data &&
+        {weighted.data &&
           questions.map((question) => {
             if (question.type === "item" || (question.type === "info" && question.isHeading)) return null;
             const [first, ...others] = gridRows(question, questions);
@@ -99,9 +107,9 @@ function ResponseResults(data: ResponseData): ReactNode {
               ? lines.flatMap((line) => answerTo(question, line, data) ?? [])
               : [];
             if (!first)
-              return <QuestionCard key={question.key} {...{ question, latest, shown }} summary={summary.data} />;
+              return <QuestionCard key={question.key} {...{ question, latest, shown }} summary={weighted.data} />;
             return (
-              first === question && <GridCard key={question.key} rows={[first, ...others]} summary={summary.data} />
+              first === question && <GridCard key={question.key} rows={[first, ...others]} summary={weighted.data} />
             );
           })}
         <div className="result-preview screen-only">

@@ -85,7 +85,8 @@ function clickMetric(buttons: Choices): Metric {
 function ScoreStat({ headline, ...props }: ResponseStatsProps & { headline: Headline }): ReactNode {
   const { label, hint, subject, ratings } = headline;
   const metric = findMetric(null, props.questions);
-  const answers = plural(countAnswers(metric, props.group), ratings.length > 1 ? "rating" : "answer");
+  const answer = ratings.length > 1 ? "rating" : "answer";
+  const answers = plural(countAnswers(metric, props.group), props.filters.unit ? "account" : answer);
   return (
     <Stat label={label} value={formatMetric(metric, props.group)}>
       {subject && <p className="user-text">{subject}</p>}
@@ -106,7 +107,7 @@ export function Change({ campaign, filters, group, metric }: MetricProps): React
   const isKept = expiredBefore !== undefined && from >= expiredBefore;
   const { data, error } = useSummary(
     campaign,
-    hadStarted && isKept ? { ...filters.selection, from, to: period.to } : null,
+    hadStarted && isKept ? { ...filters.selection, unit: filters.unit, from, to: period.to } : null,
   );
   const current = group ? metric.read(group) : null;
   if (!period || current === null) return null;

@@ -6,10 +6,11 @@ import { LineChart, SERIES_MAX } from "@/ui/LineChart";
 import { Card, Loaded } from "@/ui/Page";
 import { Table } from "@/ui/Table";
 import { dayOf, formatPeriod, INTERVALS, type Interval, intervalFor, periodOf } from "./filters/dates";
-import type { Selection } from "./filters/filter";
+import type { WeightedSelection } from "./filters/filter";
 import { useUrlState } from "./filters/useUrlState";
 import {
   allMetrics,
+  basisOf,
   countAnswers,
   findMetric,
   formatMetric,
@@ -34,7 +35,7 @@ const SERIES_NAME_MAX = 60;
 
 interface TrendProps {
   campaign: Campaign;
-  selection: Selection;
+  selection: WeightedSelection;
   questions: ResultQuestion[];
   attributes: string[];
   /** Defaults to the metrics of the questions. */
@@ -128,7 +129,7 @@ function Plot({ summary: { groups, omitted }, questions, interval, span, by, met
   const rows = trendRows(groups, shown, interval, span);
   const current = rows.find(({ period }) => period === periodOf(Date.now(), interval));
   const notes = [
-    metric.basis && `Shares of each ${interval}'s ${metric.basis}.`,
+    metric.basis && `Shares of each ${interval}'s ${basisOf(metric, groups)}.`,
     current && `${current.label} is not over yet.`,
     (omitted || values.length > shown.length) &&
       `The trend shows the ${shown.length} largest groups. The comparison lists more.`,

@@ -45,12 +45,21 @@ export function allMetrics(questions: ResultQuestion[]): Metric[] {
   return [RESPONSES, ...grid, ...questions.flatMap(metricsOf)];
 }
 
-/** Counts the answers or users from which a metric is computed. */
+/** Counts the answers, users or accounts from which a metric is computed. */
 export function countAnswers(
-  { sizeOf, question, rows = question ? [question] : [] }: Metric,
+  { sizeOf, domain, question, rows = question ? [question] : [] }: Metric,
   group: Group | undefined,
 ): number {
-  return sizeOf?.(group) ?? sum(rows.map((row) => countsOf(group, row).count));
+  if (sizeOf) return sizeOf(group);
+  const counts = rows.map((row) => countsOf(group, row));
+  // Only scores and shares have a domain, and only they are weighted. An account counts once for all rows of a grid.
+  if (domain && group?.units != null) return Math.max(0, ...counts.map(({ units }) => units ?? 0));
+  return sum(counts.map(({ count }) => count));
+}
+
+/** Names the denominator of a share. */
+export function basisOf({ basis }: Metric, groups: Group[]): string | undefined {
+  return basis === "answers" && groups.some(({ units }) => units != null) ? "accounts" : basis;
 }
 
 /** Returns the metric with this ID. The default is the main score, or else the first metric. */

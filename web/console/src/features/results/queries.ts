@@ -6,7 +6,7 @@ import { api, bodyOf } from "@/api/client";
 import { hasStatus } from "@/api/errors";
 import type { Campaign, Revision, Schemas } from "@/api/types";
 import type { Interval } from "./filters/dates";
-import { type Selection, TOPIC } from "./filters/filter";
+import { type Selection, TOPIC, type WeightedSelection } from "./filters/filter";
 import type { History } from "./questions/history";
 import { questionsOf } from "./questions/model";
 
@@ -53,7 +53,7 @@ function useScan<T>(
 
 export function useSummary(
   campaign: Campaign,
-  query: (Selection & { interval?: Interval; by?: string; top?: number }) | null,
+  query: (WeightedSelection & { interval?: Interval; by?: string; top?: number; sort?: "score" }) | null,
 ): UseQueryResult<Summary> {
   async function load(signal: AbortSignal): Promise<Summary> {
     const params = { path: { id: campaign.id }, query: query ?? {} };

@@ -29,7 +29,7 @@ export function CommentList({ data, fields, search }: CommentListProps): ReactNo
   const filter: Filter = [filterNameOf(fields), search ? "contains" : "set", search];
   const selection = narrow(filters.selection, filter);
   const page = useResponses(campaign, selection);
-  const found = useSummary(campaign, search ? selection : null).data?.groups[0];
+  const found = useSummary(campaign, search ? { ...selection, unit: filters.unit } : null).data?.groups[0];
   const [isExpanded, setIsExpanded] = useState(false);
   const lines = page.data?.lines.filter(({ duplicate }) => !duplicate) ?? [];
   const headline = headlineOf(questions);

@@ -42,7 +42,8 @@ function CommentsCard({ data, fields }: { data: ResponseData; fields: CommentFie
   const interval = intervalFor(Math.min(now, commented.to ?? now) - trendSpan(campaign, commented, now).from);
   // The removed questions are known only once the page's summary has loaded.
   const periods = useSummary(campaign, summary.data ? { ...commented, interval } : null);
-  const split = useSummary(campaign, summary.data && topics.length > 0 ? { ...commented, by: TOPIC } : null);
+  const byTopic = { ...commented, unit: filters.unit, by: TOPIC };
+  const split = useSummary(campaign, summary.data && topics.length > 0 ? byTopic : null);
   const byPeriod = periods.data?.groups ?? [];
   const total = countResponses(byPeriod);
   const hasTopics = topics.length > 0;

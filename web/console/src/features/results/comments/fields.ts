@@ -6,6 +6,7 @@ import type { ResponseLine } from "../queries";
 import { askedIn, earlierAnswersOf } from "../questions/answers";
 import { counterpartOf, type History } from "../questions/history";
 import { fieldsOf, formatValue, OTHER, own, type ResultQuestion } from "../questions/model";
+import { countOf, countsOf, type Group } from "../questions/view";
 
 export interface CommentField {
   /** The key in a response's data. */
@@ -31,6 +32,16 @@ export function commentFieldsOf(questions: ResultQuestion[], payload: unknown): 
 }
 
 export const filterNameOf = (fields: CommentField[]): string => anyOf(fields.map(({ name }) => name));
+
+/** Returns whether a group has answered a question of the fields with a text, or with "Other". */
+export function hasComments(group: Group, questions: ResultQuestion[], fields: CommentField[]): boolean {
+  const isField = (name: string): boolean => fields.some((field) => field.name === name);
+  return questions.some((question) => {
+    const name = `answer.${question.key}`;
+    const counts = countsOf(group, question);
+    return isField(name) ? counts.count > 0 : isField(`${name}.${OTHER}`) && countOf(counts, [OTHER]) > 0;
+  });
+}
 
 /** Returns a response's comment. If an edit has reused an ID, it belongs to the question that the user was asked. */
 export function commentOf(

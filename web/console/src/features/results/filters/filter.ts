@@ -3,6 +3,8 @@
 import { DAY_MS, type Days, dayOf, PRESETS } from "./dates";
 
 export const TOPIC = "$topic";
+/** The attribute that names the account in which a user is working. */
+export const ACCOUNT = "account.id";
 
 const toNumber = (text = ""): number => (text.trim() === "" ? Number.NaN : Number(text));
 
@@ -35,6 +37,9 @@ export interface Selection {
   match?: string;
 }
 
+/** The parameters that select and weight the responses of a summary. */
+export type WeightedSelection = Selection & { unit?: string };
+
 export interface Filters {
   /** The ID of a preset, or `custom`. */
   range: string;
@@ -44,6 +49,8 @@ export interface Filters {
   /** If this is set, `selection` is incomplete and must not be used. */
   error: string | null;
   selection: Selection;
+  /** The summary's `unit`, if scores and shares count each account once. */
+  unit?: string;
 }
 
 /** Returns the name of a filter that matches if one of these answers does. */
@@ -99,5 +106,6 @@ export function readFilters(params: URLSearchParams, now: number): Filters {
       to: days.to ? Date.parse(days.to) + DAY_MS : undefined,
       match: $and.length > 0 ? JSON.stringify({ $and }) : undefined,
     },
+    unit: params.get("unit") === ACCOUNT ? ACCOUNT : undefined,
   };
 }

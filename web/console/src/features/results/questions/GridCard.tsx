@@ -1,11 +1,11 @@
 import type { ReactNode } from "react";
-import { formatNumber, NONE, plural } from "@/lib/format";
+import { formatNumber, NONE } from "@/lib/format";
 import { Card } from "@/ui/Page";
 import type { Summary } from "../queries";
 import { own, type Rating } from "./model";
 import { Histogram } from "./rating";
 import { gridTitle, scoreFormat } from "./score";
-import { countsOf } from "./view";
+import { countsOf, describeAnswers } from "./view";
 
 /** The ratings of a grid, with one row per question. */
 export function GridCard({ rows, summary }: { rows: [Rating, ...Rating[]]; summary: Summary }): ReactNode {
@@ -26,7 +26,7 @@ function Row({ question, summary }: { question: Rating; summary: Summary }): Rea
   const skipped = own(summary.progress, question.key)?.skipped;
   const { label, format } = scoreFormat(question);
   const notes = [
-    plural(counts.count, "answer"),
+    describeAnswers(counts),
     skipped && `${formatNumber(skipped)} skipped`,
     counts.invalid && `${formatNumber(counts.invalid)} invalid`,
   ];

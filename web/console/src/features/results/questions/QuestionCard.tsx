@@ -4,7 +4,7 @@ import { Card } from "@/ui/Page";
 import type { Summary } from "../queries";
 import type { Answer } from "./answers";
 import { numberedTitle, own, type ResultQuestion } from "./model";
-import { countsOf } from "./view";
+import { countsOf, describeAnswers } from "./view";
 import { viewOf } from "./viewOf";
 
 interface QuestionCardProps {
@@ -25,7 +25,7 @@ export function QuestionCard({ question, summary, latest, shown }: QuestionCardP
       className={isEmptyOnPaper ? "screen-only" : undefined}
       title={numberedTitle(question)}
       description={
-        plural(counts.count, question.type === "buttons" ? "click" : "answer") +
+        describeAnswers(counts, question.type === "buttons" ? "click" : "answer") +
         (skipped ? ` · ${formatNumber(skipped)} skipped` : "")
       }
     >

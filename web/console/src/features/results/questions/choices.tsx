@@ -2,7 +2,7 @@ import { formatNumber } from "@/lib/format";
 import { type Bar, Bars } from "../Bars";
 import type { Condition } from "../filters/filter";
 import type { Choices } from "./model";
-import { type Counts, countOf, type QuestionView, shareMeasure } from "./view";
+import { type Counts, countOf, type QuestionView, shareMeasure, totalWeight, weightOf } from "./view";
 
 const conditionsOf = ({ choices }: Choices): Condition[] =>
   choices.map(({ key, text }) => ({ label: text, operator: "is", value: key }));
@@ -10,7 +10,7 @@ const conditionsOf = ({ choices }: Choices): Condition[] =>
 function barsOf(question: Choices, counts: Counts): Bar[] {
   return question.choices.map(({ key, text }) => ({
     label: text,
-    count: countOf(counts, [key]),
+    count: weightOf(counts, [key]),
     filter: [`answer.${question.key}`, "is", key],
   }));
 }
@@ -22,7 +22,7 @@ export function choicesView(question: Choices): QuestionView {
     measures: question.choices.map(({ key, text }) => shareMeasure(text, [key])),
     render: (counts) => (
       <>
-        <Bars total={counts.count} bars={barsOf(question, counts)} />
+        <Bars total={totalWeight(counts)} bars={barsOf(question, counts)} />
         {question.type === "some" && <p className="muted small">Users can select several choices.</p>}
       </>
     ),

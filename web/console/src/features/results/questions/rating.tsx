@@ -7,7 +7,7 @@ import type { Condition } from "../filters/filter";
 import { ResponsesLink } from "../filters/ResponsesLink";
 import type { Rating } from "./model";
 import { scoreFormat } from "./score";
-import { type Counts, countOf, type QuestionView, shareMeasure } from "./view";
+import { type Counts, type QuestionView, shareMeasure, totalWeight, weightOf } from "./view";
 
 type Range = [number, number];
 type Band = { label: string; range: Range; tone: Tone };
@@ -60,7 +60,7 @@ function RatingChart({ question, counts }: { question: Rating; counts: Counts })
   const bars = bandsOf(question).map(
     ({ range, ...band }): Bar => ({
       ...band,
-      count: countOf(counts, ratingsIn(range)),
+      count: weightOf(counts, ratingsIn(range)),
       filter: [name, "between", range.join("-")],
     }),
   );
@@ -70,14 +70,14 @@ function RatingChart({ question, counts }: { question: Rating; counts: Counts })
         <strong>{`${label} ${format(counts.score ?? 0)}`}</strong> <span className="muted">· {hint}</span>
       </p>
       <Histogram question={question} counts={counts} heightPx={100} />
-      {bars.length > 0 && <Bars bars={bars} total={counts.count} />}
+      {bars.length > 0 && <Bars bars={bars} total={totalWeight(counts)} />}
     </>
   );
 }
 
 export function Histogram(props: { question: Rating; counts: Counts; heightPx: number }): ReactNode {
   const { question, counts, heightPx } = props;
-  const highest = Math.max(1, ...Object.values(counts.counts));
+  const highest = Math.max(1, ...Object.keys(counts.counts).map((rating) => weightOf(counts, [rating])));
   const name = `answer.${question.key}`;
   return (
     <>
@@ -85,15 +85,15 @@ export function Histogram(props: { question: Rating; counts: Counts; heightPx: n
         {ratingsIn(question.scale).map((rating) => (
           <div key={rating} className={`tone-${toneOf(question, rating)}`}>
             <dt>
-              {countOf(counts, [rating]) > 0 ? (
+              {weightOf(counts, [rating]) > 0 ? (
                 <ResponsesLink filter={[name, "is", rating]}>{rating}</ResponsesLink>
               ) : (
                 rating
               )}
             </dt>
             <dd className="muted small">
-              {formatNumber(countOf(counts, [rating]))}
-              <div style={{ height: (heightPx * countOf(counts, [rating])) / highest }} />
+              {formatNumber(weightOf(counts, [rating]))}
+              <div style={{ height: (heightPx * weightOf(counts, [rating])) / highest }} />
             </dd>
           </div>
         ))}

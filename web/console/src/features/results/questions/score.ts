@@ -1,6 +1,6 @@
 import { formatList } from "@/lib/format";
 import type { Rating, ResultQuestion } from "./model";
-import { countsOf, type Group, sum } from "./view";
+import { countsOf, type Group, sum, weightOf } from "./view";
 
 interface ScoreFormat {
   label: string;
@@ -19,7 +19,7 @@ export function scoreFormat({ score, scale }: Rating): ScoreFormat {
   return { label: score ? "CES" : "Average", hint: `Out of ${scale[1]}`, domain: scale, format: String };
 }
 
-const currentRatings = (questions: ResultQuestion[]): Rating[] =>
+export const currentRatings = (questions: ResultQuestion[]): Rating[] =>
   questions.filter((question) => question.type === "rating").filter(({ isExtra }) => !isExtra);
 
 /** Returns the first NPS, CSAT or CES question, or else the first rating. */
@@ -46,9 +46,11 @@ function pointsOf(rating: number, score: Rating["score"]): number {
 
 /** Returns the score of all answers to these ratings, rounded like the node's scores. */
 function pooledScore(ratings: Rating[], score: Rating["score"], group: Group | undefined): number | null {
-  const counts = ratings.flatMap((rating) => Object.entries(countsOf(group, rating).counts));
-  const answers = sum(counts.map(([, count]) => count));
-  const points = sum(counts.map(([rating, count]) => pointsOf(Number(rating), score) * count));
+  const weights = ratings
+    .map((rating) => countsOf(group, rating))
+    .flatMap((counts) => Object.keys(counts.counts).map((key) => ({ key, weight: weightOf(counts, [key]) })));
+  const answers = sum(weights.map(({ weight }) => weight));
+  const points = sum(weights.map(({ key, weight }) => pointsOf(Number(key), score) * weight));
   const precision = score === "nps" || score === "csat" ? 10 : 100;
   // The node rounds halves away from zero.
   return answers > 0 ? (Math.sign(points) * Math.round(Math.abs(points / answers) * precision)) / precision : null;

@@ -2,7 +2,7 @@
 
 import type { ReactNode } from "react";
 import type { Schemas } from "@/api/types";
-import { formatPercent } from "@/lib/format";
+import { formatPercent, plural } from "@/lib/format";
 import type { Condition } from "../filters/filter";
 import { own, type ResultQuestion } from "./model";
 
@@ -41,8 +41,23 @@ export function countsOf(group: Group | undefined, { key }: ResultQuestion): Cou
 export const sum = (numbers: number[]): number => numbers.reduce((total, number) => total + number, 0);
 export const countOf = ({ counts }: Counts, keys: string[]): number => sum(keys.map((key) => own(counts, key) ?? 0));
 
+/** Returns the denominator of a question's shares: its accounts if each counts once, or else its answers. */
+export const totalWeight = ({ units, count }: Counts): number => units ?? count;
+
+/** Returns the part of `totalWeight` that selected one of `keys`. */
+export function weightOf(counts: Counts, keys: string[]): number {
+  const { shares } = counts;
+  return shares ? totalWeight(counts) * sum(keys.map((key) => own(shares, key) ?? 0)) : countOf(counts, keys);
+}
+
+/** Formats the number of valid answers, as in `8 answers from 3 accounts`. */
+export function describeAnswers({ count, units }: Counts, noun = "answer"): string {
+  return plural(count, noun) + (units ? ` from ${plural(units, "account")}` : "");
+}
+
 /** Measures the share of valid answers that are one of `keys`. */
 export function shareMeasure(label: string, keys: string[]): Measure {
-  const read = (counts: Counts): number | null => (counts.count > 0 ? countOf(counts, keys) / counts.count : null);
+  const read = (counts: Counts): number | null =>
+    counts.count > 0 ? weightOf(counts, keys) / totalWeight(counts) : null;
   return { id: keys.join("-"), label, read, format: formatPercent, domain: [0, 1], basis: "answers" };
 }
