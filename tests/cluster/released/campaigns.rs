@@ -29,7 +29,10 @@ async fn drafts_are_saved_and_launched_while_an_older_node_owns_shard_0() {
         run(&["campaign", "launch", &id, "--url", &url, "--key", ADMIN_KEY], &[]).succeeds();
         assert_eq!(api.until_available(Method::GET, &path, &Value::Null).await.ok(200)["state"], "running");
     }
-    // The older owner cannot record an apply, or decode the request.
-    let rejected = cluster.member(upgraded).admin().get("/v1/campaigns/news-0/applied").await.problem(503, "unavailable");
-    assert!(rejected["detail"].to_string().contains("finish the upgrade"), "{rejected}");
+    // The older owner cannot record an apply, which must work anyway.
+    let (folder, url) = (tempfile::tempdir().unwrap(), cluster.member(upgraded).url());
+    std::fs::write(folder.path().join("applied.json"), r#"{"audience": "everyone", "engagement": {"payload": 1}}"#).unwrap();
+    let apply = ["campaign", "apply", folder.path().to_str().unwrap(), "--url", &url, "--key", ADMIN_KEY];
+    assert_eq!(run(&apply, &[]).stdout, "applied: created\n");
+    assert_eq!(run(&apply, &[]).stdout, "applied: unchanged\n");
 }

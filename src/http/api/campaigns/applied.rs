@@ -4,9 +4,9 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::protocol::code::Code;
-use crate::services::campaigns::{Campaigns, HOME};
+use crate::services::campaigns::{CampaignError, Campaigns, HOME};
 
+use super::to_problem;
 use crate::http::problem::Problem;
 use crate::http::request::input;
 use crate::http::spec::openapi::schemas;
@@ -34,26 +34,30 @@ pub(crate) struct AppliedBody {
 )]
 pub(crate) async fn get(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let id = input::campaign(&request)?;
-    require_switch(&api).await?;
-    let state = campaigns.applied(&id).await?;
-    Ok(HttpResponse::Ok().json(AppliedBody { revision: state.revision, deleted: state.was_deleted }))
+    if records_files(&api).await? {
+        let state = campaigns.applied(&id).await?;
+        return Ok(HttpResponse::Ok().json(AppliedBody { revision: state.revision, deleted: state.was_deleted }));
+    }
+    let deleted = match campaigns.get(&id).await {
+        Ok(campaign) => campaign.is_deleted(),
+        Err(CampaignError::NotFound) => false,
+        Err(error) => return Err(to_problem(&api, error)),
+    };
+    Ok(HttpResponse::Ok().json(AppliedBody { revision: None, deleted }))
 }
 
-/// Reads the parameter `from_file` of a PUT.
+/// Reads the parameter `from_file` of a PUT, and returns whether to record the resulting revision.
 pub(super) async fn is_from_file(api: &Api, request: &HttpRequest) -> Result<bool, Problem> {
     let query = input::Query::read_some(request, &["dry_run", "from_file"])?;
     match query.text("from_file") {
         None | Some("false") => Ok(false),
-        Some("true") => require_switch(api).await.map(|()| true),
+        Some("true") => records_files(api).await,
         Some(_) => Err(input::bad("from_file", "must be true or false")),
     }
 }
 
-/// Fails under older rules, which record nothing. Their owner may also be a node that cannot decode the request.
-async fn require_switch(api: &Api) -> Result<(), Problem> {
-    if api.rules(HOME).await?.records_applied_files() {
-        return Ok(());
-    }
-    let hint = "finish the upgrade, and wait until `engage status` reports `formats: switched`";
-    Err(Problem::new(Code::Unavailable, format!("the cluster's formats are too old for campaign files; hint: {hint}")))
+/// Returns `false` during an upgrade from 0.8.0. A file is then saved like any other edit, so a later `apply` may report
+/// a conflict with it, but never overwrites more.
+async fn records_files(api: &Api) -> Result<bool, Problem> {
+    Ok(api.rules(HOME).await?.records_applied_files())
 }
