@@ -176,6 +176,14 @@ impl Api {
         self.json(self.request(Method::DELETE, &engagement_path(user, id))).await
     }
 
+    /// Like [`Api::withdraw`], but the publish may arrive later. It is then a duplicate, for one default window.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. Codes include `buffer_full`.
+    pub async fn withdraw_before_publish(&self, user: &str, id: &str) -> Result<WithdrawnEnd, ApiError> {
+        self.json(self.request(Method::DELETE, &format!("{}?before_publish=true", engagement_path(user, id)))).await
+    }
+
     /// Lets a user get an engagement again: `POST /v1/users/{user}/engagements/{id}/reset`. Stored responses are kept.
     ///
     /// # Errors

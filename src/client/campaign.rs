@@ -102,7 +102,7 @@ pub struct CampaignStatus {
     /// The questions whose answers follow-ups can test.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub remember: Vec<String>,
-    /// The attributes that replace placeholders in the payload.
+    /// The attributes and event properties that replace placeholders in the payload.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub personalize: Vec<String>,
     /// The API's `totals.missing`: the users who never found each step's target. Empty if there are none.

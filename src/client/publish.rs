@@ -31,6 +31,9 @@ pub struct Publish {
     pub window: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ttl: Option<String>,
+    /// An absolute `ttl`, written like `not_before`. A late or repeated job sends the same value.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expires_at: Option<u64>,
     /// Earliest time of the first offer, in milliseconds since the Unix epoch on the server's clock.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub not_before: Option<u64>,
@@ -122,17 +125,24 @@ pub enum Published {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         warnings: Vec<String>,
     },
+    /// `expires_at` has passed, so nothing was stored or shown (200).
+    Expired {
+        user: String,
+        id: String,
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        warnings: Vec<String>,
+    },
     /// A fire-and-forget engagement was sent to this many devices (202).
     Sent { devices: u64 },
 }
 
 impl Published {
-    /// Returns the delivery's window ID, or `None` for fire-and-forget.
+    /// Returns the delivery's window ID, or `None` if there is no delivery.
     #[must_use]
     pub fn window(&self) -> Option<&str> {
         match self {
             Published::Queued { window, .. } | Published::Duplicate { window, .. } | Published::Updated { window, .. } => Some(window),
-            Published::Sent { .. } => None,
+            Published::Expired { .. } | Published::Sent { .. } => None,
         }
     }
 
@@ -140,7 +150,10 @@ impl Published {
     #[must_use]
     pub fn warnings(&self) -> &[String] {
         match self {
-            Published::Queued { warnings, .. } | Published::Duplicate { warnings, .. } | Published::Updated { warnings, .. } => warnings,
+            Published::Queued { warnings, .. }
+            | Published::Duplicate { warnings, .. }
+            | Published::Updated { warnings, .. }
+            | Published::Expired { warnings, .. } => warnings,
             Published::Sent { .. } => &[],
         }
     }
@@ -180,7 +193,7 @@ pub struct ManyItem {
     /// `None` if the item's user ID could not be parsed.
     pub user: Option<String>,
     pub id: Option<String>,
-    /// For example `queued`, `duplicate`, `sent` or `error`. For `error`, see `code` and `detail`.
+    /// For example `queued`, `duplicate`, `expired`, `sent` or `error`. For `error`, see `code` and `detail`.
     pub status: String,
     #[serde(default)]
     pub window: Option<String>,

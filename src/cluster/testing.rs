@@ -20,6 +20,7 @@ use crate::interfaces::ProposeError;
 use crate::interfaces::peers::{Lane, NodeId, PeerError, PeerResponder, Peers, Serve, Service};
 pub(crate) use crate::interfaces::testing::shard_of;
 use crate::ledger::model::ids::{EdgeId, ShardId};
+use crate::ledger::model::version::Version;
 use crate::shard::Replicated as _;
 
 pub(crate) const LEASE_MS: u64 = 10_000;
@@ -106,6 +107,8 @@ pub struct Net {
     services: Mutex<Services>,
     cut: Mutex<BTreeSet<(NodeId, NodeId)>>,
     pub message_count: AtomicUsize,
+    /// The nodes that run the previous release.
+    pub older_nodes: Mutex<BTreeSet<NodeId>>,
 }
 
 impl Net {
@@ -143,6 +146,11 @@ impl FakePeers {
 
 #[async_trait]
 impl Peers for FakePeers {
+    fn version_of(&self, node: NodeId) -> Version {
+        let is_older = self.net.upgrade().is_some_and(|net| net.older_nodes.lock().unwrap().contains(&node));
+        if is_older { Version::OLDEST_SERVED } else { Version::NEWEST }
+    }
+
     fn tell(&self, to: NodeId, _lane: Lane, service: Service, body: Bytes) -> Result<(), PeerError> {
         self.find(to, service)?.told(self.me, body);
         Ok(())

@@ -8,7 +8,7 @@
 //! | Per user | Limit | Freed by |
 //! |---|---|---|
 //! | Open deliveries | The replay buffer, and one per campaign and device | Settling |
-//! | Records | `limits.records_per_user` | The end of the window and its carry |
+//! | Records | `limits.records_per_user` | The end of the window and its carry, or a later `expires_at`. A withdrawal before the publish lasts one default window. |
 //! | Late records, and the answers of 64 unfinished surveys | `limits.records_per_user` more | 31 days, or a nearly full ledger. They never cause a rejection. |
 //! | Permanent records | 16,384 more | A reset, or archiving or deleting their campaign. Those of direct publishes never expire. |
 //! | Assignments, remembered answers, imported completions | One per campaign | Archiving or deleting the campaign |
@@ -16,7 +16,7 @@
 //! | Former keys of responses that a merge has moved | One per response and merge | Deleting the response, or removing its campaign |
 //! | Listings, event counts | One per campaign | Ending the campaign through the API. Counts also expire. |
 //! | Attributes | 64, and 4 KiB in total | 400 days without an update, connection or event (30 if anonymous) |
-//! | Recorded event values | 1 KiB per trigger, delivery or record | The expiry of the trigger, the end of late answers, or retention |
+//! | Event values | 1 KiB per trigger, delivery or record | The expiry of the trigger. Settling, for those of placeholders. The end of late answers or retention, for recorded ones. |
 //! | Event IDs | 1,024 | 24 hours |
 //! | Showings that the cap counts | 20 | The end of the cap's period |
 //! | Devices | `limits.connections_per_user`, and as many on a lease | A close, or the end of the lease |

@@ -182,6 +182,7 @@ pub(crate) fn command_bytes(command: &Command) -> u64 {
         | Command::Defer { .. }
         | Command::Dismiss { .. }
         | Command::Withdraw { .. }
+        | Command::WithdrawBeforePublish { .. }
         | Command::Forget { .. }
         | Command::Notice { .. }
         | Command::Advance

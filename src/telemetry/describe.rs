@@ -6,7 +6,7 @@ use super::names;
 pub(super) const HELP: &[(&str, &str)] = &[
     (names::HTTP_REQUESTS_TOTAL, "Number of HTTP requests served, by route, method and status."),
     (names::HTTP_REQUEST_SECONDS, "HTTP request latency in seconds, by route."),
-    (names::PUBLISHES_TOTAL, "Number of publishes, by status: queued, duplicate, updated, sent or an error code."),
+    (names::PUBLISHES_TOTAL, "Number of publishes, by status: queued, duplicate, updated, expired, sent or an error code."),
     (names::PUBLISH_SECONDS, "Time from receiving a publish to its commit, in seconds."),
     (names::ACKS_TOTAL, "Number of acks and dismissals, by result: confirm or an error code."),
     (names::ACK_SECONDS, "Time from receiving an ack to its confirm, in seconds."),

@@ -154,6 +154,7 @@ test("what publishers are answered is as described", async () => {
   await ask(publish, { body: { id: "x", payload: { q: [1] }, ...all } }, 200);
   await ask(publish, { body: { id: "x", payload: 2 } }, 409);
   await ask(publish, { body: { id: "x", payload: { q: [2] }, ...all, revision: 1 } }, 200);
+  await ask(publish, { body: { id: "late", payload: 2, expires_at: 1_000_000_000_000 } }, 200);
   await ask(publish, { body: { id: "flash", payload: 2, mode: "fire_and_forget" } }, 202);
   await ask(publish, { body: { id: "y", payload: 2, colour: "red" } }, 400);
   await ask(publish, { body: { id: "y", payload: "x".repeat(100_000) } }, 413);
@@ -636,6 +637,17 @@ test("a nearly full ledger and an unknown backup cut are rejected as described",
       await askOf(small, "POST /v1/batch", { body: { batch } }, 200);
     }
     for (const route of ["PATCH /v1/users/{user}/attributes", "POST /v1/users/{user}/events"]) await askOf(small, route, GOOD[route], 507);
+  } finally {
+    await small.remove();
+  }
+});
+
+test("withdrawals before their publish are limited as described", async () => {
+  const small = await startNode({ settings: { "cluster.shards": "1", "buffer.max_deliveries": "3", "limits.records_per_user": "16" } });
+  const withdraw = (id, status) => askOf(small, "DELETE /v1/users/{user}/engagements/{id}", { id, query: "?before_publish=true" }, status);
+  try {
+    for (let index = 0; index < 16; index++) await withdraw(`job-${index}`, 200);
+    await withdraw("one-more", 507);
   } finally {
     await small.remove();
   }

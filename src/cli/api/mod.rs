@@ -4,6 +4,7 @@ pub(super) mod publish;
 pub(super) mod user;
 mod user_erase;
 mod user_reset;
+mod user_withdraw;
 pub(super) mod audience;
 pub(super) mod audit;
 pub(super) mod settings;

@@ -41,6 +41,9 @@ pub(in crate::cli) struct Publish {
     /// Expire after this time, even while on screen [default: when the window closes, unless it is on screen]
     #[arg(long, value_name = "DURATION", value_parser = input::period())]
     ttl: Option<String>,
+    /// Expire at this time, like --ttl; nothing is shown if it has passed, and a retry must give the same time
+    #[arg(long, value_name = "TIME", value_parser = input::time(DateAs::EndOfDay))]
+    expires_at: Option<u64>,
     /// Earliest offer time, such as "2026-12-24 18:00 Europe/Berlin" or "in 2 hours"
     #[arg(long, value_name = "TIME", value_parser = input::time(DateAs::StartOfDay))]
     not_before: Option<u64>,
@@ -117,6 +120,7 @@ impl Publish {
             mode: word(self.mode),
             window: self.window.clone(),
             ttl: self.ttl.clone(),
+            expires_at: self.expires_at,
             not_before: self.not_before,
             priority: self.priority,
             max_offers: self.max_offers,
@@ -139,6 +143,7 @@ fn sentence(published: &Published, id: &str, user: &str) -> String {
             format!("duplicate: {id} for {user} is in window {window}, {state}, step {step}, {until}")
         }
         Published::Updated { window, state, step, .. } => format!("updated: {id} for {user} in window {window}, {state}, step {step}"),
+        Published::Expired { .. } => format!("expired: {id} for {user} is not shown, because its time has passed"),
         Published::Sent { devices } => format!("sent: {id} to {} of {user}", output::count(*devices, "device")),
     }
 }

@@ -5,6 +5,7 @@ use serde_json::{Map, Value};
 
 use super::user_erase::Erase;
 use super::user_reset::Reset;
+use super::user_withdraw::Withdraw;
 use crate::cli::target::{Permission, Target};
 use crate::cli::{escape, output, value_parsers};
 use crate::client::Track;
@@ -23,6 +24,8 @@ enum UserVerb {
     Track(TrackEvent),
     /// Show why each campaign is or is not shown to a user
     Explain(UserArgs),
+    /// Withdraw a published engagement from a user
+    Withdraw(Withdraw),
     /// Let a user get a campaign or a published engagement again; stored responses are kept
     Reset(Reset),
     /// Erase users with all their data and responses
@@ -71,6 +74,7 @@ impl Users {
             UserVerb::Attributes(attributes) => attributes.run().await,
             UserVerb::Track(track) => track.run().await,
             UserVerb::Explain(args) => explain(args).await,
+            UserVerb::Withdraw(withdraw) => withdraw.run().await,
             UserVerb::Reset(reset) => reset.run().await,
             UserVerb::Erase(erase) => erase.run().await,
         }

@@ -49,7 +49,7 @@ pub(super) struct Put {
     /// Question whose answer follow-ups can test; can be repeated or comma-separated
     #[arg(long, value_name = "QUESTION", value_delimiter = ',', value_parser = value_parsers::text)]
     remember: Vec<String>,
-    /// User attribute that replaces its placeholders in the payload; can be repeated or comma-separated
+    /// User attribute, or $event.NAME of the trigger's event, that replaces its placeholders in the payload; can be repeated or comma-separated
     #[arg(long, value_name = "ATTRIBUTE", value_delimiter = ',', value_parser = value_parsers::text)]
     personalize: Vec<String>,
     /// Neither wait for the global cap nor count towards it

@@ -25,6 +25,7 @@ use crate::interfaces::{Read, ReadError, ShardStatus};
 use crate::ledger::model::engagement::{Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::reply::Reply;
+use crate::ledger::model::version::Version;
 use crate::ledger::model::view::DeliveryView;
 use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
 use crate::ledger::{Applied, Command};
@@ -79,8 +80,12 @@ impl RetryPolicy {
     /// Chooses the policy for a command whose call can take up to `longest`.
     fn of(command: &Command, longest: Duration) -> RetryPolicy {
         match command {
-            // The key is only remembered during the window. A retry after that would create a second delivery.
-            Command::Publish { engagement, .. } if engagement.window.is_some_and(|window| u128::from(window.0) <= longest.as_millis()) => {
+            // The key is only remembered during the window. A retry after that would create a second delivery, unless
+            // the publish has expired by then.
+            Command::Publish { engagement, .. }
+                if engagement.expires_at.is_none()
+                    && engagement.window.is_some_and(|window| u128::from(window.0) <= longest.as_millis()) =>
+            {
                 RetryPolicy::UnlessUnknown
             }
             // A retry would show the test a second time.
@@ -181,9 +186,24 @@ impl Router {
             return tokio::time::timeout(time_left(deadline), run_locally()).await.unwrap_or(Err(CallError::Unknown));
         }
         let request = (call.build_request)();
+        if self.is_too_new(call.shard, request.required_rules()) {
+            return Err(CallError::TooNew);
+        }
         let deadline = if request.may_be_large_read() { deadline + READ_TRANSFER_MAX } else { deadline };
         let body = format::encode(&Call::new(request, self.parts.timeout));
         (call.extract)(self.send_to_owner(call.shard, owner, body, deadline).await?).ok_or(CallError::Unknown)
+    }
+
+    /// Returns whether the shard's owner is another node, whose release lacks these rules. It would not respond to a
+    /// request that it cannot decode.
+    fn is_too_new(&self, shard: ShardId, rules: Version) -> bool {
+        if rules <= Version::OLDEST_SERVED {
+            return false;
+        }
+        let RouterParts { owners, peers, .. } = &self.parts;
+        // A node's version is known only while there is a link to it.
+        let is_older = |owner: Owner| owner.node != owners.me() && peers.may_reach(owner.node) && peers.version_of(owner.node) < rules;
+        owners.owner_of(shard).is_some_and(is_older)
     }
 
     /// Routes the commands of one shard in one request, without following merges. Those that fail are retried together,
@@ -193,6 +213,12 @@ impl Router {
         let mut open: Vec<usize> = (0..commands.len()).collect();
         let mut attempts = Attempts::new(&self.parts);
         loop {
+            for index in open.extract_if(.., |index| self.is_too_new(shard, commands[*index].required_rules())) {
+                results[index] = Err(CallError::TooNew);
+            }
+            if open.is_empty() {
+                return results;
+            }
             let open_commands = || open.iter().map(|index| commands[*index].clone()).collect();
             let request = RoutedCall {
                 shard,

@@ -172,6 +172,25 @@ async fn calls_run_only_on_the_owner() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn older_owner_gets_only_the_commands_that_it_supports() {
+    let (net, nodes) = nodes(Some(2), 1_000);
+    net.older_nodes.lock().unwrap().insert(NodeId(2));
+    let id = EngagementId::parse("job").unwrap();
+    let engagement = Engagement { expires_at: Some(LedgerTime(9_000)), ..Engagement::new(id.clone(), Payload(Bytes::from_static(b"{}"))) };
+    let job = Command::Publish { user: user(), engagement: Arc::new(engagement) };
+    for command in [job.clone(), Command::WithdrawBeforePublish { user: user(), id }] {
+        assert_eq!(nodes[0].router.call(command).await, Err(CallError::TooNew));
+    }
+    let mut results = nodes[0].router.call_many(vec![job.clone(), publish("plain")]).await;
+    assert!(is_queued(results.remove(1)));
+    assert_eq!(results, [Err(CallError::TooNew)]);
+    assert_eq!(nodes[1].local.calls.load(Ordering::Relaxed), 1);
+
+    net.older_nodes.lock().unwrap().clear();
+    assert!(is_queued(nodes[0].router.call(job).await));
+}
+
+#[tokio::test(start_paused = true)]
 async fn reads_on_any_node_return_the_owners_data() {
     let (_net, nodes) = nodes(Some(2), 1_000);
     // More than fit in one response.

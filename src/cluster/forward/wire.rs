@@ -14,6 +14,7 @@ use crate::ledger::model::engagement::{DATA_MAX_BYTES, Engagement, Payload, Targ
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::repeats::Repeats;
 use crate::ledger::model::reply::PublishReply;
+use crate::ledger::model::version::Version;
 use crate::ledger::model::view::{DeliveryView, EngagementView, FeedState, MergeView, UserView};
 use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
 use crate::ledger::reads::assignment_list::AssignmentPage;
@@ -83,6 +84,15 @@ impl OwnerRequest {
         match Repeats::extract(&mut commands) {
             Some(repeats) => OwnerRequest::SharedPayloads(commands, repeats),
             None => OwnerRequest::Commands(commands),
+        }
+    }
+
+    /// Returns the rules that the owner's release must have. The commands of a list are checked one by one instead.
+    pub(crate) fn required_rules(&self) -> Version {
+        match self {
+            OwnerRequest::Command(command) | OwnerRequest::ShardCommand(_, command) => command.required_rules(),
+            OwnerRequest::TryPublish { engagement, .. } => engagement.version(),
+            _ => Version::OLDEST_SERVED,
         }
     }
 

@@ -40,8 +40,12 @@ pub(super) const CAMPAIGN_HINT: &str = "to send one payload to many users, use a
 /// Idempotent on (user, engagement ID, window). Publishing the same key again changes nothing and returns the state of
 /// the existing delivery, so retries are always safe.
 ///
+/// A publish with `expires_at` stays a duplicate at least until that time. If the time has passed and the publish is no
+/// duplicate, the status is `expired` and nothing is stored.
+///
 /// `warnings` reports a publish that does not do what it asks for: a revision of a settled delivery, a revision with
-/// another `not_before`, a publish after a withdrawal, or a `not_before` shortly before the end of the lifetime.
+/// another `not_before` or `expires_at`, a publish after a withdrawal, or a `not_before` shortly before the end of the
+/// lifetime.
 ///
 /// A `fire_and_forget` publish gets warnings about its payload only from this route, and not from a bulk publish. In a
 /// dry run, `queued` has no `window`.
@@ -54,7 +58,7 @@ pub(super) const CAMPAIGN_HINT: &str = "to send one payload to many users, use a
     request_body(content = schemas::Publish),
     responses(
         (status = 201, description = "The delivery is committed and will be offered until it settles.", body = Published),
-        (status = 200, description = "The key already exists. Nothing changed, unless a higher `revision` replaced the payload of the open delivery.", body = Published),
+        (status = 200, description = "The key already exists, or `expires_at` has passed. Nothing changed, unless a higher `revision` replaced the payload of the open delivery.", body = Published),
         (status = 202, description = "A fire-and-forget publish was sent. `devices` is the number of recipients.", body = Published),
         (status = 409, description = "`different_engagement`: the key already exists with different content. The existing delivery is unchanged."),
         (status = 507, description = "`buffer_full`: a limit is reached. `detail` names its configuration key. The ledger's limit counts a payload once for each user, so use a campaign to send one payload to many users."),
@@ -265,6 +269,7 @@ fn to_response(user: UserId, id: EngagementId, reply: PublishReply) -> Result<Pu
             closes_at: time(closes_at),
             ..Published::default()
         }),
+        PublishReply::Expired => Ok(Published { user: Some(user), id: Some(id), status: "expired", ..Published::default() }),
         PublishReply::Different { window, state } => Err(different(&user, &id, &window.to_string(), state)),
         PublishReply::Full(bound) => Err(full(&user, bound)),
     }
@@ -287,7 +292,7 @@ fn different(user: &UserId, id: &EngagementId, window: &str, state: State) -> Pr
         .with("state", state)
 }
 
-fn full(user: &UserId, bound: ExceededLimit) -> Problem {
+pub(super) fn full(user: &UserId, bound: ExceededLimit) -> Problem {
     let (what, key) = match bound {
         ExceededLimit::BufferDeliveries => (format!("user {user:?} has too many unsettled deliveries"), "buffer.max_deliveries"),
         ExceededLimit::BufferBytes => {
@@ -304,16 +309,18 @@ fn full(user: &UserId, bound: ExceededLimit) -> Problem {
     problem.with("bound", key)
 }
 
-/// Rejects an engagement that would expire before its `not_before` time.
+/// Rejects an engagement whose times are too far ahead, or that would expire before its `not_before` time.
 async fn check_offerable(api: &Api, user: &UserId, engagement: &Engagement) -> Result<(), Problem> {
     let now = LedgerTime(clock::cluster_ms());
+    let most = *WINDOW.end();
+    for (field, time) in [("not_before", engagement.not_before), ("expires_at", engagement.expires_at)] {
+        if time.is_some_and(|time| now.plus(most) <= time) {
+            let most = duration::format(most);
+            return Err(BodyError::bad(field, format!("is more than {most} in the future; hint: publish it later")).into());
+        }
+    }
     // An engagement that is already due can be offered immediately.
     let Some(not_before) = engagement.not_before.filter(|not_before| *not_before > now) else { return Ok(()) };
-    let most = *WINDOW.end();
-    if now.plus(most) <= not_before {
-        let most = duration::format(most);
-        return Err(late(&format!("is more than {most} in the future; hint: publish it later")));
-    }
     if engagement.ttl.is_some_and(|ttl| now.plus(ttl) <= not_before) {
         return Err(late("is after the end of the `ttl`; hint: the `ttl` starts at the publish, so increase or remove it"));
     }

@@ -32,15 +32,18 @@ const REVISE_HINT: &str = "use a new ID, and set {\"settle_on\":\"completed\"} i
 pub(super) async fn for_reply(api: &Api, user: &UserId, engagement: &Engagement, reply: &PublishReply) -> Vec<String> {
     match *reply {
         PublishReply::Queued { closes_at, .. } => {
-            short_schedule(engagement, now(), closes_at).into_iter().chain(long_ttl(engagement, now(), closes_at)).collect()
+            let now = now();
+            let warnings = [short_schedule(engagement, now, closes_at), long_ttl(engagement, now, closes_at), late_unseen(engagement, now)];
+            warnings.into_iter().flatten().collect()
         }
         PublishReply::Duplicate { state: State::Withdrawn, .. } => vec![WITHDRAWN.to_owned()],
         PublishReply::Duplicate { state, .. } => ignored_revision(api, user, engagement, state).await.into_iter().collect(),
         PublishReply::Updated { state, .. } => {
             let ignored_start = ignored_start(api, user, engagement, state).await;
-            partial_revision(engagement, state).into_iter().chain(ignored_start).collect()
+            let ignored_end = ignored_end(api, user, engagement).await;
+            partial_revision(engagement, state).into_iter().chain(ignored_start).chain(ignored_end).collect()
         }
-        PublishReply::Different { .. } | PublishReply::Full(_) => Vec::new(),
+        PublishReply::Different { .. } | PublishReply::Full(_) | PublishReply::Expired => Vec::new(),
     }
 }
 
@@ -69,9 +72,17 @@ fn short_schedule(engagement: &Engagement, now: LedgerTime, closes_at: LedgerTim
 
 /// Warns if the `ttl` of a scheduled delivery outlasts its default window. The parser checks all other deliveries.
 fn long_ttl(engagement: &Engagement, now: LedgerTime, closes_at: LedgerTime) -> Option<String> {
-    let is_scheduled = engagement.window.is_none() && engagement.not_before.is_some_and(|not_before| not_before.0 > 0);
+    let has_default_window = engagement.window.is_none() && engagement.expires_at.is_none();
+    let is_scheduled = has_default_window && engagement.not_before.is_some_and(|not_before| not_before.0 > 0);
     let ttl = engagement.ttl.filter(|ttl| is_scheduled && *ttl > rounded(closes_at.since(now)))?;
     Some(format!("`ttl` outlasts the default window (`window.length`); hint: also set {{\"window\":\"{}\"}}", duration::format(ttl)))
+}
+
+/// Warns if the delivery reaches its `expires_at` before `unseen_after` has passed.
+fn late_unseen(engagement: &Engagement, now: LedgerTime) -> Option<String> {
+    let unseen_at = now.max(engagement.not_before.unwrap_or_default()).plus(engagement.unseen_after?);
+    let warning = "`unseen_after` would never fire, because `expires_at` comes first; hint: also act on the outcome `expired`";
+    engagement.has_expired(unseen_at).then(|| warning.to_owned())
 }
 
 /// Rounds to the nearest minute, or to the nearest second below a minute.
@@ -136,16 +147,35 @@ async fn ignored_start(api: &Api, user: &UserId, engagement: &Engagement, state:
 
 /// Returns the time that a revised delivery waits for, or `None` if it is due.
 async fn stored_start(api: &Api, user: &UserId, engagement: &Engagement) -> Result<Option<LedgerTime>, ReadError> {
-    let mut view = api.read.engagement(user, &engagement.id).await?;
-    if view.is_none() {
-        view = api.read.engagement(&api.now_known_as(user).await?, &engagement.id).await?;
-    }
-    Ok(match view.as_ref().and_then(|view| view.deliveries.last()) {
+    Ok(match newest_delivery(api, user, engagement).await? {
         // No device has a delivery yet, and each will start at the revision's time.
         Some(DeliveryView { scope: Scope::Device, device: None, .. }) => engagement.not_before,
         Some(DeliveryView { open: Some(open), .. }) => open.waits_until,
         _ => None,
     })
+}
+
+/// Warns if an applied revision names another end than the delivery has.
+async fn ignored_end(api: &Api, user: &UserId, engagement: &Engagement) -> Option<String> {
+    let requested = engagement.expires_at?;
+    let Ok(delivery) = bounded(newest_delivery(api, user, engagement)).await else {
+        return Some(format!("`expires_at` could not be checked, and a revision does not change it; hint: {MOVE_HINT}"));
+    };
+    let stored = delivery?.open?.expires_at;
+    // The revision's own `window` or `ttl` can explain an earlier end.
+    let may_end_earlier = engagement.window.is_some() || engagement.ttl.is_some();
+    if requested == stored || requested > stored && may_end_earlier {
+        return None;
+    }
+    Some(format!("`expires_at` is not changed by a revision, so the delivery still ends at {}; hint: {MOVE_HINT}", stored.0))
+}
+
+async fn newest_delivery(api: &Api, user: &UserId, engagement: &Engagement) -> Result<Option<DeliveryView>, ReadError> {
+    let mut view = api.read.engagement(user, &engagement.id).await?;
+    if view.is_none() {
+        view = api.read.engagement(&api.now_known_as(user).await?, &engagement.id).await?;
+    }
+    Ok(view.and_then(|mut view| view.deliveries.pop()))
 }
 
 async fn bounded<T>(read: impl Future<Output = Result<T, ReadError>>) -> Result<T, ReadError> {

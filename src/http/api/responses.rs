@@ -22,7 +22,7 @@ pub struct Published {
     #[schema(value_type = Option<String>)]
     pub id: Option<EngagementId>,
     /// `queued`: committed. `duplicate`: already published, nothing changed. `updated`: the payload was replaced.
-    /// `sent`: passed to the connected devices. `error`: see `code`.
+    /// `expired`: `expires_at` has passed. `sent`: passed to the connected devices. `error`: see `code`.
     #[schema(schema_with = enums::publish_status)]
     pub status: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -25,6 +25,7 @@ use super::campaigns::to_problem;
 use super::delivery_responses::{Deliveries, DeliveryBody, EngagementBody, Event};
 use super::engagement_history;
 use super::merge;
+use super::publish;
 use super::responses::{Buffered, DeviceBody, UserBody, WindowBody, Withdrawn};
 use super::user_export;
 use crate::http::middleware::auth::Caller;
@@ -213,19 +214,32 @@ fn delivery_body(delivery: &DeliveryView, timeline: &[Outcome]) -> DeliveryBody 
 ///
 /// Once the response is sent, the engagement is no longer offered. The response has the final state: `withdrawn`, or
 /// the state in which the delivery had already settled.
+///
+/// Set `before_publish` if the publish or a retry of it may still arrive, as from a job queue.
 #[utoipa::path(
     delete, path = "/v1/users/{user}/engagements/{id}", tag = "publish", operation_id = "withdraw",
-    params(schemas::EngagementPath),
+    params(
+        schemas::EngagementPath,
+        ("before_publish" = Option<bool>, Query, description = "If `true`, the delivery does not have to exist yet. Every publish of this ID is then a duplicate for `window.length`."),
+    ),
     responses(
         (status = 200, description = "The delivery's final state.", body = Withdrawn),
-        (status = 404, description = "`not_found`: the delivery does not exist."),
+        (status = 404, description = "`not_found`: the delivery does not exist, and `before_publish` is not set."),
+        (status = 507, description = "`buffer_full`: with `before_publish`, a limit is reached, so a later publish is not blocked. `detail` names its configuration key."),
     ),
 )]
 pub async fn withdraw(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+    const BEFORE_PUBLISH: &str = "before_publish";
     let (user, id) = (input::user(&request)?, input::engagement(&request)?);
-    match api.call(Command::Withdraw { user: user.clone(), id: id.clone() }).await?.reply {
+    let command = match Query::read_some(&request, &[BEFORE_PUBLISH])?.text(BEFORE_PUBLISH) {
+        None | Some("false") => Command::Withdraw { user: user.clone(), id: id.clone() },
+        Some("true") => Command::WithdrawBeforePublish { user: input::publishes_to(&request)?, id: id.clone() },
+        Some(_) => return Err(input::bad(BEFORE_PUBLISH, "must be true or false")),
+    };
+    match api.call(command).await?.reply {
         Reply::Withdraw(Some(ended)) => Ok(HttpResponse::Ok().json(Withdrawn::from(ended))),
         Reply::Withdraw(None) => Err(no_delivery(&user, id.as_str())),
+        Reply::Exceeded(limit) => Err(publish::full(&user, limit)),
         _ => Err(Problem::new(Code::Internal, "unexpected ledger reply to a withdraw")),
     }
 }

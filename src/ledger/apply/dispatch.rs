@@ -28,6 +28,7 @@ impl Ledger {
             Command::Dismiss { user, by, id, window } => self.ack(&user, &by, Ack::dismiss(Key { id, window }, None), effects),
             Command::DismissWithData { user, by, key, data } => self.ack(&user, &by, Ack::dismiss(key, Some(data)), effects),
             Command::Withdraw { user, id } => self.withdraw(&user, &id, effects),
+            Command::WithdrawBeforePublish { user, id } => self.withdraw_before_publish(&user, &id, effects),
             Command::Reset { user, .. } | Command::Import { user, .. } if self.merging.contains(&user) => Reply::NotYet,
             Command::Reset { user, id } => self.update_user(&user, effects, |user, context| user.reset(context, &id)),
             Command::Detach { user, device, connection, departure } => {
@@ -146,7 +147,11 @@ impl Ledger {
             true => Reply::NotYet,
             false => Reply::Publish(user.publish(context, engagement)),
         });
-        reply.unwrap_or(Reply::Publish(PublishReply::Full(ExceededLimit::Ledger)))
+        match reply {
+            Some(reply) => reply,
+            None if engagement.has_expired(self.now) => Reply::Publish(PublishReply::Expired),
+            None => Reply::Publish(PublishReply::Full(ExceededLimit::Ledger)),
+        }
     }
 
     fn attach(&mut self, id: &UserId, attach: &Attach, idle: Option<Millis>, effects: &mut Vec<Effect>) -> Reply {
@@ -216,6 +221,19 @@ impl Ledger {
             // An incoming open copy would replace this one.
             Some(end) if is_merging && matches!(end.state, State::Expired | State::Dropped) => Reply::NotYet,
             end => Reply::Withdraw(end),
+        }
+    }
+
+    fn withdraw_before_publish(&mut self, id: &UserId, engagement: &EngagementId, effects: &mut Vec<Effect>) -> Reply {
+        // Only the end of a merge shows whether the other ID had the delivery. A copy that is already here ends now.
+        if self.merging.contains(id) {
+            self.withdraw(id, engagement, effects);
+            return Reply::NotYet;
+        }
+        let end = self.with_admitted_user(id, effects, |user, context| user.withdraw_before_publish(context, engagement));
+        match end.unwrap_or(Err(ExceededLimit::Ledger)) {
+            Ok(end) => Reply::Withdraw(Some(end)),
+            Err(limit) => Reply::Exceeded(limit),
         }
     }
 

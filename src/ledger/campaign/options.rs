@@ -7,6 +7,7 @@ use super::experiment::{Goal, Variant};
 use super::{Audience, CampaignSpec, Reached};
 use crate::ledger::model::{Engagement, LedgerTime, Payload, Version, impl_extensible};
 use crate::ledger::targeting::condition::Condition;
+use crate::ledger::targeting::recorded::EVENT_PREFIX;
 use crate::ledger::targeting::trigger::Trigger;
 
 /// A rollout to all users, in hundredths of a percent.
@@ -69,6 +70,11 @@ impl_extensible!(
 );
 
 impl CampaignOptions {
+    /// Returns whether `personalize` names a property of the triggering event.
+    pub(crate) fn shows_event_properties(&self) -> bool {
+        self.personalize.iter().any(|name| name.starts_with(EVENT_PREFIX))
+    }
+
     /// Returns the lowest rule version that has every field in use. It also decides how many fields are stored.
     fn version(&self) -> Version {
         let CampaignOptions {

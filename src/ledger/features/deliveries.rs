@@ -3,7 +3,7 @@
 //! They are ordinary deliveries that are created when a campaign reaches the user, updated in place when it is edited,
 //! and withdrawn when it is withdrawn.
 
-use super::{eligibility, experiments, follow_up, imports, requests, triggers, unfinished};
+use super::{eligibility, event_values, experiments, follow_up, imports, requests, triggers, unfinished};
 use crate::ledger::campaign::registry::{Campaigns, Due, KNOWN_MAX, Listable};
 use crate::ledger::capacity::BulkRoom;
 use crate::ledger::model::effect::PersonalValues;
@@ -11,6 +11,7 @@ use crate::ledger::model::reply::ListReply;
 use crate::ledger::model::{Content, EngagementId, LedgerTime, Millis, Settings, State, Version};
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 use crate::ledger::targeting::attributes::Attributes;
+use crate::ledger::targeting::recorded::EVENT_PREFIX;
 use crate::ledger::user::state::buffer::ReplayBuffer;
 use crate::ledger::user::state::evaluated_change::EvaluatedChange;
 use crate::ledger::user::state::profile::Listing;
@@ -268,7 +269,8 @@ pub(crate) fn leave_lists(user: &mut User, context: &mut Context<'_>) {
     }
 }
 
-/// Returns the user's values if the delivery's campaign is personalised. A token tag overrides an attribute.
+/// Returns the user's values if the delivery's campaign is personalised. A token tag overrides an attribute. A `$event`
+/// name has a value only from the delivery's event.
 pub(crate) fn personal_values(user: &User, context: &Context<'_>, delivery: &Delivery) -> Option<PersonalValues> {
     let stored = (delivery.is_of_campaign() || delivery.is_test).then(|| context.campaigns.by_id.get(&delivery.id()))??;
     let names = &stored.snapshot.campaign.spec().options.personalize;
@@ -277,7 +279,10 @@ pub(crate) fn personal_values(user: &User, context: &Context<'_>, delivery: &Del
         return None;
     }
     let tags = user.profile.as_ref().and_then(|profile| profile.tags.as_ref()).map(Attributes::from_tags);
-    let value = |name: &str| tags.as_ref().and_then(|tags| tags.get(name)).or_else(|| user.targeting()?.attributes.get(name)).cloned();
+    let value = |name: &str| match name.strip_prefix(EVENT_PREFIX).filter(|_| context.settings.version.fills_event_placeholders()) {
+        Some(property) => event_values::find(user, &delivery.id(), delivery.window)?.get(property).cloned(),
+        None => tags.as_ref().and_then(|tags| tags.get(name)).or_else(|| user.targeting()?.attributes.get(name)).cloned(),
+    };
     // Only the listed attributes may reach a device, so the others have no value.
     let values = names.iter().map(|name| (name.clone(), value(name))).chain(unlisted.iter().map(|name| (name.clone(), None)));
     Some(PersonalValues(values.collect()))

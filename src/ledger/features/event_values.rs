@@ -1,10 +1,10 @@
-//! Keeps the recorded properties of the event that fired a trigger, for the delivery's response.
+//! Keeps properties of the event that fired a trigger, for the delivery's placeholders and its response.
 //!
 //! For example, the event `ticket_closed` has the property `agent`, and triggers a survey that records `$event.agent`.
 //! Ann answers a day later, when the event is long gone, so the ledger has to keep the agent's name until then.
 //!
-//! The values pass from the trigger to the delivery. After it has settled, they stay while it takes late answers, but
-//! not beyond the retention of responses. The response store gets them only with the user's first answer.
+//! The values pass from the trigger to the delivery. After it has settled, the recorded ones stay while it takes late
+//! answers, but not beyond the retention of responses. The response store gets them only with the user's first answer.
 //!
 //! A merge keeps the values of the delivery that stays. If both IDs began a delivery in the same millisecond, those
 //! have the same window, and the target's values apply.
@@ -16,6 +16,7 @@ use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::model::time::NEVER;
 use crate::ledger::model::{EngagementId, LedgerTime, State, Version, WindowId};
 use crate::ledger::targeting::attributes::Attributes;
+use crate::ledger::targeting::recorded::EVENT_PREFIX;
 use crate::ledger::user::{Context, User};
 
 /// The size of an [`EventValues`]. It is a constant because replicas of different releases must count the same bytes.
@@ -44,9 +45,23 @@ impl EventValues {
         self.window == window && self.campaign == *id
     }
 
+    fn is_open(&self, user: &User) -> bool {
+        user.buffer.of(&self.campaign).any(|delivery| delivery.window == self.window)
+    }
+
+    /// Drops the values that only placeholders need.
+    fn keep_recorded(&mut self, campaigns: &Campaigns) {
+        let Some(campaign) = campaigns.get(&self.campaign) else { return };
+        let is_recorded =
+            |property: &str| campaign.spec().options.record.iter().any(|name| name.strip_prefix(EVENT_PREFIX) == Some(property));
+        if !self.values.iter().all(|(property, _)| is_recorded(property)) {
+            self.values = Attributes::from_sorted(self.values.iter().filter(|(property, _)| is_recorded(property)));
+        }
+    }
+
     /// Returns until when a response can still get the values. That is time 0 if none can.
     fn needed_until(&self, user: &User, campaigns: &Campaigns, version: Version) -> LedgerTime {
-        if user.buffer.of(&self.campaign).any(|delivery| delivery.window == self.window) {
+        if self.is_open(user) {
             return NEVER;
         }
         let mut records = user.settled.of(&self.campaign).chain(user.late_records.of(&self.campaign));
@@ -96,15 +111,18 @@ pub(crate) fn is_outdated(user: &User, campaigns: &Campaigns, version: Version) 
     entries_of(user).iter().any(|entry| entry.expires_at != entry.needed_until(user, campaigns, version))
 }
 
-/// Frees the values that no response can get anymore, and schedules the expiry of the others.
+/// Frees the values that no placeholder or response can get anymore, and schedules the expiry of the others.
 pub(crate) fn free_unneeded(user: &mut User, context: &Context<'_>) {
     if entries_of(user).is_empty() {
         return;
     }
     let mut entries = std::mem::take(&mut user.ensure_targeting().event_values);
     entries.retain_mut(|entry| {
+        if context.settings.version.fills_event_placeholders() && !entry.is_open(user) {
+            entry.keep_recorded(context.campaigns);
+        }
         entry.expires_at = entry.needed_until(user, context.campaigns, context.settings.version);
-        entry.expires_at > context.at
+        entry.expires_at > context.at && !entry.values.is_empty()
     });
     user.ensure_targeting().event_values = entries;
 }

@@ -214,8 +214,11 @@ impl<'a> Subject<'a> {
 }
 
 impl Campaign {
-    pub(crate) fn recorded_properties(&self) -> Option<RecordedProperties> {
-        RecordedProperties::new(self.trigger()?.fingerprint(), &self.spec().options.record)
+    /// Returns the event properties that the campaign keeps: first the recorded ones, then those of its placeholders.
+    pub(crate) fn recorded_properties(&self, version: Version) -> Option<RecordedProperties> {
+        let options = &self.spec().options;
+        let shown = options.personalize.iter().filter(|name| version.fills_event_placeholders() && !options.record.contains(name));
+        RecordedProperties::new(self.trigger()?.fingerprint(), options.record.iter().chain(shown))
     }
 }
 

@@ -175,7 +175,7 @@ pub(crate) fn track(user: &mut User, context: &mut Context<'_>, track: &Track, v
         return TrackReply::Full;
     }
     let version = context.settings.version;
-    let mut recorded = campaigns.iter().filter_map(|campaign| campaign.recorded_properties());
+    let mut recorded = campaigns.iter().filter_map(|campaign| campaign.recorded_properties(version));
     if version >= Version::EVENT_VALUES && recorded.any(|recorded| values.get(&recorded).is_none()) {
         return TrackReply::Stale;
     }
@@ -204,7 +204,7 @@ pub(crate) fn track(user: &mut User, context: &mut Context<'_>, track: &Track, v
         if progress.count < trigger.count && version.requires_eligibility_until_shown() {
             progress.resume_counting();
         }
-        let values = campaign.recorded_properties().and_then(|recorded| values.get(&recorded));
+        let values = campaign.recorded_properties(version).and_then(|recorded| values.get(&recorded));
         let wait = if trigger.waits_for_visit && is_for_absent_user { VISIT_WAIT } else { trigger.expires };
         progress.count_event(trigger, wait, values, track.occurred_at.map_or(context.at, |at| at.min(context.at)), context.at);
         targeting.progress.push(progress);

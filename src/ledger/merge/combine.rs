@@ -70,7 +70,7 @@ fn record_meets_delivery(user: &mut User, context: &mut Context<'_>, record: &mu
         return SourceCopy::Keep;
     }
     let own = user.buffer.remove(index);
-    extend_record(record, own.closes_at);
+    extend_record(record, own.content.blocks_until(own.closes_at));
     let was_answered = record.has_response(context);
     record.inherit_data(&own.to_settled(&discarded_by_merge(), context));
     let is_answered = if context.settings.version.merge_separates_records() { was_answered } else { record.has_answers() };
@@ -169,6 +169,9 @@ fn delivery_meets_record(user: &mut User, context: &mut Context<'_>, delivery: &
     }
     if ends_other_copy(own) {
         spread::extend_stored_record(user, context, own, delivery.closes_at);
+        if let Some(expires_at) = delivery.content.expires_at() {
+            user.prolong_record(context, own, expires_at);
+        }
         user.add_key_alias(context, &own.id, delivery.window, own.window);
         discard(user, context, delivery, own.has_response(context));
         return SourceCopy::Discard;

@@ -92,8 +92,7 @@ impl Part {
 
     /// Returns the lowest rule version that stores all items, among those under which a shard serves.
     pub(crate) fn version(&self) -> Version {
-        let is_late = |item: &MergeItem| matches!(item, MergeItem::LateRecord(_) | MergeItem::UnfinishedSurvey(_));
-        if self.items.iter().any(is_late) { Version::LATE_RECORDS } else { Version::OLDEST_SERVED }
+        self.items.iter().map(MergeItem::version).fold(Version::OLDEST_SERVED, Version::max)
     }
 
     /// Returns whether the part has a delivery that the user has begun to answer.
@@ -163,6 +162,16 @@ impl MergeItem {
             | MergeItem::Merge(_) => 0,
         };
         ITEM_BYTES + texts
+    }
+
+    fn version(&self) -> Version {
+        match self {
+            MergeItem::LateRecord(_) | MergeItem::UnfinishedSurvey(_) => Version::LATE_RECORDS,
+            MergeItem::Delivery(Delivery { content, .. }) | MergeItem::Spread(Spread { content, .. }) if content.expires_at().is_some() => {
+                Version::QUEUED_JOBS
+            }
+            _ => Version::OLDEST_SERVED,
+        }
     }
 
     /// Returns the key under which a device acks the item, if it is a delivery or its record.

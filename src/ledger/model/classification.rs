@@ -79,8 +79,9 @@ impl Command {
                 from_device(user, by)
             }
             Command::Track { user, track } | Command::TrackWithValues { user, track, .. } => for_event(user, track),
-            Command::Publish { user, .. }
-            | Command::Withdraw { user, .. }
+            Command::Publish { user, engagement } => Class { version: engagement.version().max(Version::OLDEST_SERVED), ..for_user(user) },
+            Command::WithdrawBeforePublish { user, .. } => Class { version: Version::QUEUED_JOBS, ..for_user(user) },
+            Command::Withdraw { user, .. }
             | Command::Reset { user, .. }
             | Command::List { user, .. }
             | Command::SetAttributes { user, .. }
@@ -141,6 +142,18 @@ impl Command {
         self.class().version
     }
 
+    /// Returns the lowest rule version under which a new command does all that it asks for. It is above
+    /// [`Command::version`] if older rules decode the command, but give it another meaning.
+    #[must_use]
+    pub fn required_rules(&self) -> Version {
+        match self {
+            Command::ChangeCampaign { change: Change::Edit(edit), .. } if edit.spec.options.shows_event_properties() => {
+                self.version().max(Version::EVENT_PLACEHOLDERS)
+            }
+            _ => self.version(),
+        }
+    }
+
     pub(crate) fn needs_newest_rules(&self) -> bool {
         self.class().needs_newest_rules
     }
@@ -176,6 +189,7 @@ impl Command {
             Command::Dismiss { by, id, window, .. } => Command::Dismiss { user, by: posted(&by), id, window },
             Command::DismissWithData { by, key, data, .. } => Command::DismissWithData { user, by: posted(&by), key, data },
             Command::Withdraw { id, .. } => Command::Withdraw { user, id },
+            Command::WithdrawBeforePublish { id, .. } => Command::WithdrawBeforePublish { user, id },
             Command::Reset { id, .. } => Command::Reset { user, id },
             Command::List { campaign, .. } => Command::List { user, campaign },
             Command::SetAttributes { patch, .. } => Command::SetAttributes { user, patch },

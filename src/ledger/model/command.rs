@@ -142,6 +142,11 @@ pub enum Command {
     AttachWithUse { user: UserId, attach: Attach, idle: Millis },
     /// Reports that the user used a device, which had this visibility. Returns [`super::reply::Reply::Done`].
     Used { user: UserId, device: DeviceId, connection: ConnectionId, visibility: Visibility },
+
+    // Jobs that run out of order.
+    /// A `Withdraw` that also makes a later publish a duplicate. Returns [`super::reply::Reply::Withdraw`], `Exceeded`
+    /// or `NotYet`.
+    WithdrawBeforePublish { user: UserId, id: EngagementId },
 }
 
 /// A change of a user's imported completion.

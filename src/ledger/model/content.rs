@@ -41,7 +41,8 @@ const REVISION: u8 = 1 << 1;
 const CAMPAIGN: u8 = 1 << 2;
 const SPACING: u8 = 1 << 3;
 const UNSEEN_AFTER: u8 = 1 << 4;
-const MORE_NUMBERS: u8 = REVISION | CAMPAIGN | SPACING | UNSEEN_AFTER;
+const EXPIRES_AT: u8 = 1 << 7;
+const MORE_NUMBERS: u8 = REVISION | CAMPAIGN | SPACING | UNSEEN_AFTER | EXPIRES_AT;
 /// The extension continues with a group name, after a one-byte length.
 const GROUP: u8 = 1 << 5;
 /// The extension ends with the text of a condition, after a two-byte length.
@@ -72,6 +73,7 @@ impl Content {
             (CAMPAIGN, (engagement.campaign > 0).then_some(engagement.campaign)),
             (SPACING, engagement.spacing.map(|spacing| spacing.0)),
             (UNSEEN_AFTER, engagement.unseen_after.map(|span| span.0)),
+            (EXPIRES_AT, engagement.expires_at.map(|at| at.0)),
         ];
         let group = engagement.group.as_ref().map(|group| group.as_str().as_bytes());
         let show_on = engagement.show_on.as_ref().map(|show_on| show_on.text().as_bytes());
@@ -108,6 +110,14 @@ impl Content {
         put(id);
         put(payload);
         Content(packed)
+    }
+
+    /// Packs an engagement that is published at `at`. Its `expires_at` becomes the `ttl`, unless that ends sooner.
+    pub(crate) fn published_at(engagement: &Engagement, at: LedgerTime) -> Content {
+        let Some(expires_at) = engagement.expires_at else { return Content::of(engagement) };
+        let time_left = expires_at.since(at);
+        let ttl = engagement.ttl.map_or(time_left, |ttl| ttl.min(time_left));
+        Content::of(&Engagement { ttl: Some(ttl), ..engagement.clone() })
     }
 
     /// Validates packed bytes. Returns `None` if they are malformed.
@@ -170,6 +180,17 @@ impl Content {
 
     pub fn unseen_after(&self) -> Option<Millis> {
         self.extended_number(UNSEEN_AFTER).map(Millis)
+    }
+
+    /// Returns the latest `expires_at` of the publish and its revisions. The ID stays a duplicate until then, while
+    /// [`Content::ttl`] ends the delivery.
+    pub(crate) fn expires_at(&self) -> Option<LedgerTime> {
+        self.extended_number(EXPIRES_AT).map(LedgerTime)
+    }
+
+    /// Returns until when the ID stays a duplicate, if its window closes at `closes_at`.
+    pub(crate) fn blocks_until(&self, closes_at: LedgerTime) -> LedgerTime {
+        closes_at.max(self.expires_at().unwrap_or_default())
     }
 
     pub fn group(&self) -> Option<GroupName> {
@@ -427,6 +448,16 @@ mod tests {
         let content = Content::of(&engagement);
         assert_eq!((content.show_on(), content.group(), content.id()), (engagement.show_on, engagement.group, engagement.id));
         assert!((0..content.payload_start()).all(|length| Content::read(&content.0[..length]).is_none()));
+        assert_eq!(Content::read(&content.0), Some(content));
+    }
+
+    #[test]
+    fn content_keeps_expires_at_beside_other_extensions() {
+        let (show_on, group) = (Condition::parse(r#"{"platform":"ios"}"#).ok(), GroupName::parse("surveys").ok());
+        let engagement = Engagement { show_on, group, revision: 3, expires_at: Some(LedgerTime(50)), ..engagement(WINDOW) };
+        let content = Content::published_at(&engagement, LedgerTime(20));
+        assert_eq!((content.expires_at(), content.ttl(), content.revision()), (Some(LedgerTime(50)), Some(Millis(30)), 3));
+        assert_eq!((content.show_on(), content.group(), content.id()), (engagement.show_on, engagement.group, engagement.id));
         assert_eq!(Content::read(&content.0), Some(content));
     }
 

@@ -72,13 +72,17 @@ pub struct Engagement {
     /// Only devices whose context matches are offered the engagement.
     #[serde(default)]
     pub show_on: Option<Condition>,
+    /// An absolute `ttl` of a direct publish. The ID stays a duplicate at least until then.
+    #[serde(default)]
+    pub expires_at: Option<LedgerTime>,
 }
 impl_extensible!(
     Engagement,
     released: 13,
     first: &'de str,
     as_released: Engagement::is_as_released,
-    until 19: |engagement| engagement.show_on.is_none()
+    until 19: |engagement| engagement.show_on.is_none() && engagement.expires_at.is_none(),
+    until 20: |engagement| engagement.expires_at.is_none()
 );
 
 impl Engagement {
@@ -106,7 +110,13 @@ impl Engagement {
             spacing: None,
             unseen_after: None,
             show_on: None,
+            expires_at: None,
         }
+    }
+
+    /// Returns whether `expires_at` has passed by `at`.
+    pub(crate) fn has_expired(&self, at: LedgerTime) -> bool {
+        self.expires_at.is_some_and(|expires_at| expires_at <= at)
     }
 
     /// Returns whether rule version 1 can represent all fields.
@@ -118,8 +128,9 @@ impl Engagement {
     /// Returns the lowest rule version that can decode the engagement.
     #[must_use]
     pub fn version(&self) -> Version {
-        let Engagement { is_forever, revision, campaign, group, spacing, unseen_after, show_on, .. } = self;
+        let Engagement { is_forever, revision, campaign, group, spacing, unseen_after, show_on, expires_at, .. } = self;
         match *is_forever || *revision > 0 || *campaign > 0 || group.is_some() || spacing.is_some() || unseen_after.is_some() {
+            _ if expires_at.is_some() => Version::QUEUED_JOBS,
             _ if show_on.is_some() => Version::DEVICE_CONDITIONS,
             true => Version::SIXTH,
             false => Version::FIRST,

@@ -60,6 +60,8 @@ pub enum Reply {
     Import(ImportReply),
     /// The message or event is from before the user's erasure, and was skipped.
     Erased,
+    /// A withdrawal before the publish could not be stored.
+    Exceeded(ExceededLimit),
 }
 
 /// The result of changing an imported completion.
@@ -173,6 +175,8 @@ pub enum PublishReply {
     Full(ExceededLimit),
     /// A higher revision replaced the content of the open delivery.
     Updated { window: WindowId, state: State, step: u32, closes_at: LedgerTime },
+    /// The key is new, but `expires_at` has passed. Nothing was stored.
+    Expired,
 }
 
 /// The limit that was reached. Each variant corresponds to a configuration key.

@@ -45,6 +45,17 @@ impl Version {
         self >= Version::APPLIED_FILES
     }
 
+    /// The first version that decodes a publish's `expires_at`, and a withdrawal before the publish.
+    pub(crate) const QUEUED_JOBS: Version = Version::FOURTEENTH;
+
+    /// The first version that fills a placeholder from the event that fired the trigger.
+    pub(crate) const EVENT_PLACEHOLDERS: Version = Version::FOURTEENTH;
+
+    /// A `$event` name in `personalize` refers to the event that fired the trigger, and no longer to an attribute.
+    pub(crate) fn fills_event_placeholders(self) -> bool {
+        self >= Version::EVENT_PLACEHOLDERS
+    }
+
     /// A late answer is stored for 30 days, also after the delivery's record has expired.
     pub(crate) fn keeps_late_records(self) -> bool {
         self >= Version::LATE_RECORDS

@@ -1,4 +1,4 @@
-//! Replaces placeholders such as `{{first_name|there}}` with a user's attributes.
+//! Replaces placeholders such as `{{first_name|there}}` with a user's attributes, or with properties of their event.
 //!
 //! An effect carries the shared payload and the user's values. The edge calls [`resolve`], so replicas do not repeat
 //! the work, and a link between nodes still carries the payload once.

@@ -197,6 +197,15 @@ impl TargetingQuery {
     }
 }
 
+/// Returns each list of event properties that a shard may need for the campaign. The shards upgrade their rules one by
+/// one, so the user's shard can have other rules than this one.
+fn properties_under_all_rules(campaign: &Campaign) -> Vec<RecordedProperties> {
+    let mut lists =
+        Vec::from_iter([Version::OLDEST_SERVED, Version::NEWEST].into_iter().filter_map(|version| campaign.recorded_properties(version)));
+    lists.dedup();
+    lists
+}
+
 impl Ledger {
     /// Runs a query as of `at`, which may be later than the last command.
     #[must_use]
@@ -205,7 +214,7 @@ impl Ledger {
         match query {
             TargetingQuery::Triggers { known } => self.triggers(*known, 0, at),
             TargetingQuery::TriggersWithProperties { known } => {
-                let recorded = Vec::from_iter(self.campaigns.live(at).filter_map(|campaign| campaign.recorded_properties()));
+                let recorded = Vec::from_iter(self.campaigns.live(at).flat_map(|campaign| properties_under_all_rules(campaign)));
                 let seed = recorded.iter().fold(0, |digest, own| xxh3_64_with_seed(&own.fingerprint().to_le_bytes(), digest));
                 match self.triggers(*known, seed, at) {
                     TargetingReply::SameTriggers => TargetingReply::SameTriggers,

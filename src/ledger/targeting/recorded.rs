@@ -1,4 +1,4 @@
-//! Selects the properties of an event that a campaign records.
+//! Selects the properties of an event that a campaign records or shows.
 
 use std::collections::BTreeMap;
 
@@ -7,12 +7,12 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::attributes::Attributes;
 
-/// The prefix of the names in a campaign's `record` that refer to the triggering event.
+/// The prefix of the names in a campaign's `record` and `personalize` that refer to the triggering event.
 pub(crate) const EVENT_PREFIX: &str = "$event.";
-/// Maximum size of the values that a campaign records of one event, as JSON.
+/// Maximum size of the values that a campaign keeps of one event, as JSON.
 const VALUES_MAX_BYTES: usize = 1024;
 
-/// The properties that a campaign records of the events that match its trigger.
+/// The properties that a campaign keeps of the events that match its trigger.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecordedProperties {
     /// The trigger's fingerprint.
@@ -26,9 +26,9 @@ pub struct RecordedProperties {
 pub struct RecordedValues(BTreeMap<u64, Attributes>);
 
 impl RecordedProperties {
-    /// Returns `None` if `record` names no property.
-    pub(crate) fn new(trigger: u64, record: &[String]) -> Option<RecordedProperties> {
-        let names: Vec<String> = record.iter().filter_map(|name| name.strip_prefix(EVENT_PREFIX)).map(str::to_owned).collect();
+    /// Returns `None` if no name is that of a property.
+    pub(crate) fn new<'a>(trigger: u64, names: impl Iterator<Item = &'a String>) -> Option<RecordedProperties> {
+        let names: Vec<String> = names.filter_map(|name| name.strip_prefix(EVENT_PREFIX)).map(str::to_owned).collect();
         (!names.is_empty()).then_some(RecordedProperties { trigger, names })
     }
 

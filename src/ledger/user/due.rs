@@ -120,7 +120,7 @@ impl User {
                 context.report(OutcomeKind::Expired, OutcomeSubject::spread(spread, reason));
             }
         }
-        self.spreads.retain(|spread| spread.closes_at > at);
+        self.spreads.retain(|spread| spread.kept_until() > at);
     }
 
     fn roll_over(&mut self, context: &mut Context<'_>) {
@@ -159,7 +159,7 @@ impl User {
         let grace_periods = self.devices.iter().filter_map(|device| Some(device.usage.grace_period?.until));
         let expiries = self.buffer.iter().map(|delivery| self.ends_at(delivery, settings));
         let waits = self.buffer.iter().map(|delivery| delivery.waits_until).filter(|until| *until > at);
-        let spreads = self.spreads.iter().map(|spread| if spread.ended.is_some() { spread.closes_at } else { spread.expires_at });
+        let spreads = self.spreads.iter().map(|spread| if spread.ended.is_some() { spread.kept_until() } else { spread.expires_at });
         let window = self.window.map(|window| window.closes_at);
         let unseen = self.buffer.iter().map(|delivery| delivery.unseen_at).filter(|at| *at > LedgerTime(0));
         let spaced =

@@ -2,8 +2,11 @@
 //!
 //! A delivery's *key* is its engagement ID and the ID of its window. A publish is a duplicate while the user has an
 //! open delivery of that ID, or a record of one that still blocks it. Otherwise the publish gets a new key.
+//!
+//! A record blocks at least until the publish's `expires_at`. A retry of such a publish is thus either a duplicate or
+//! too late, whenever it arrives.
 
-use super::state::settled::is_revised;
+use super::state::settled::{REVISED, Times, is_revised};
 use super::{Context, Delivery, Settled, Spread, User};
 use crate::ledger::model::{Content, Engagement, EngagementId, LedgerTime, Scope, Settings, State, Window, WindowId};
 
@@ -68,6 +71,27 @@ impl User {
         first.or_else(|| live.max()).unwrap_or_else(own)
     }
 
+    /// Ensures that a duplicate stays a duplicate until its own `expires_at`. The record that blocks it may be that of
+    /// a withdrawal or of an earlier revision, and end sooner.
+    pub(super) fn keep_duplicate(&mut self, context: &Context<'_>, engagement: &Engagement) {
+        let Some(expires_at) = engagement.expires_at else { return };
+        let carry = context.settings.window_carry;
+        let blocking = self.settled.of(&engagement.id).filter(|record| record.times.is_blocking(context.at, carry)).last();
+        if let Some(record) = blocking {
+            self.prolong_record(context, &record, expires_at);
+        }
+    }
+
+    /// Makes the user-scoped record of a direct publish block until `until`, whatever the content of the next publish.
+    /// Has no effect on any other record, or on one that blocks for that long.
+    pub(crate) fn prolong_record(&mut self, context: &Context<'_>, record: &Settled, until: LedgerTime) {
+        if record.scope == Scope::User && !record.is_of_campaign && record.times.closes_at < until {
+            let times = Times { closes_at: until, ..record.times };
+            self.remove_record(context, record);
+            self.store_record(&Settled { fingerprint: REVISED, times, ..record.clone() }, context);
+        }
+    }
+
     /// Returns whether the engagement settled with the content of this fingerprint, or `None` if that is unknown.
     pub(crate) fn has_settled_content(&self, id: &EngagementId, fingerprint: u64) -> Option<bool> {
         match self.spreads.iter().find(|spread| spread.is_of(id)) {
@@ -88,15 +112,16 @@ impl User {
         match engagement.window {
             Some(length) => Window::open(context.next_window(), context.at, length),
             None if version.delivery_shares_session_window() => session,
-            // The delivery gets a full window length from now or from its `not_before`, but its key uses the current
-            // session window's ID.
+            // The delivery gets a full window length from now or from its `not_before`, and lasts at least until its
+            // `expires_at`. Its key uses the current session window's ID.
             None => {
                 // A session window opened under a longer `window_length` can outlast this delivery's record. Using its
                 // ID would allow the same key to be issued twice.
                 let outlives = session.closes_at > context.at.plus(window_length);
                 let id = if outlives || self.reset_in == session.id { context.next_window() } else { session.id };
                 let not_before = engagement.not_before.filter(|_| version.lifetime_starts_at_not_before());
-                Window::open(id, context.at.max(not_before.unwrap_or_default()), window_length)
+                let window = Window::open(id, context.at.max(not_before.unwrap_or_default()), window_length);
+                Window { closes_at: window.closes_at.max(engagement.expires_at.unwrap_or_default()), ..window }
             }
         }
     }

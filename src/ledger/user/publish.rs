@@ -11,12 +11,19 @@ use crate::ledger::model::{Content, Engagement, Scope, State, Window};
 use crate::ledger::outcomes::outcome::OutcomeKind;
 
 impl User {
-    /// Decides a publish: it is a duplicate, exceeds a limit, or queues a new delivery.
+    /// Decides a publish: it is a duplicate, comes too late, exceeds a limit, or queues a new delivery.
     pub fn publish(&mut self, context: &mut Context<'_>, engagement: &Engagement) -> PublishReply {
         if let Some(duplicate) = self.find_duplicate(context, engagement) {
-            return self.publish_again(context, engagement, &duplicate);
+            let reply = self.publish_again(context, engagement, &duplicate);
+            if matches!(reply, PublishReply::Duplicate { .. }) {
+                self.keep_duplicate(context, engagement);
+            }
+            return reply;
         }
-        let content = Content::of(engagement);
+        if engagement.has_expired(context.at) {
+            return PublishReply::Expired;
+        }
+        let content = Content::published_at(engagement, context.at);
         if let Err(limit) = self.reserve_buffer_space(context, buffered_bytes(&content), context.settings.buffer()) {
             return PublishReply::Full(limit);
         }
@@ -49,7 +56,7 @@ impl User {
     fn queue(&mut self, context: &mut Context<'_>, engagement: &Engagement, window: Window, content: Content) {
         self.last_sequence += 1;
         context.report(OutcomeKind::Published, OutcomeSubject::engagement(engagement.id.clone(), Some(window.id)));
-        let ttl_ends_at = engagement.ttl.map_or(window.closes_at, |ttl| context.at.plus(ttl));
+        let ttl_ends_at = content.ttl().map_or(window.closes_at, |ttl| context.at.plus(ttl));
         // A spread is the template of a delivery. A user-scoped publish uses it once, and does not keep it.
         let spread = Spread {
             sequence: self.last_sequence,

@@ -22,14 +22,19 @@ impl User {
         if engagement.revision == before.revision() {
             return None;
         }
+        if engagement.has_expired(context.at) {
+            return Some(duplicate);
+        }
         let has_same_flow = (before.steps(), before.settle_on(), before.scope(), before.targets())
             == (engagement.steps, engagement.settle_on, engagement.scope, engagement.targets);
         // A campaign's delivery changes only through an edit of the campaign.
         if !has_same_flow || before.campaign().is_some() {
             return Some(PublishReply::Different { window, state });
         }
-        // A revision does not change the delivery's times, including its `ttl`.
-        let content = Content::of(&Engagement { ttl: before.ttl(), ..engagement.clone() });
+        // A revision does not change the delivery's times, including its `ttl`. A later `expires_at` only keeps the ID
+        // a duplicate for longer.
+        let expires_at = before.expires_at().max(engagement.expires_at);
+        let content = Content::of(&Engagement { ttl: before.ttl(), expires_at, ..engagement.clone() });
         // Per-device deliveries are counted through their spread, which a merge may have dropped. The old content may
         // therefore not be in the total.
         let bytes = self.buffered_bytes().saturating_sub(buffered_bytes(before)) + buffered_bytes(&content);

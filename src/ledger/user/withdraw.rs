@@ -1,9 +1,14 @@
 //! The commands with which a publisher ends an engagement: withdraw and reset.
+//!
+//! A withdrawal can overtake its publish in the publisher's job queue. It then leaves the record of a withdrawn
+//! delivery, which makes that publish a duplicate. No outcome is reported, because nothing was published.
 
-use super::{Context, Ending, OutcomeSubject, User};
+use super::state::SETTLED_BYTES;
+use super::state::settled::{REVISED, Times};
+use super::{Context, Ending, OutcomeSubject, Settled, User};
 use crate::ledger::hooks;
-use crate::ledger::model::reply::EndState;
-use crate::ledger::model::{EngagementId, State};
+use crate::ledger::model::reply::{EndState, ExceededLimit};
+use crate::ledger::model::{EngagementId, LedgerTime, Scope, State};
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 
 impl User {
@@ -29,8 +34,53 @@ impl User {
         if let Some((state, reason)) = self.spreads.iter().find(|spread| spread.is_of(id)).and_then(|spread| spread.ended) {
             return Some(EndState { state, reason: Some(reason), step: 0 });
         }
-        let record = self.settled.of(id).max_by_key(|record| (record.sequence, record.times.settled_at))?;
+        let record = self.newest_record(id)?;
         Some(EndState { state: record.state, reason: record.reason, step: u32::from(record.step) })
+    }
+
+    /// Like [`User::withdraw`], and makes every publish of the ID a duplicate for one default window. An open delivery
+    /// ends even if a limit prevents that.
+    pub(crate) fn withdraw_before_publish(&mut self, context: &mut Context<'_>, id: &EngagementId) -> Result<EndState, ExceededLimit> {
+        let end = self.withdraw(context, id);
+        let until = context.at.plus(context.settings.window_length);
+        match self.newest_record(id) {
+            // The delivery may have had a short window, and a retry of its publish may still arrive.
+            Some(record) if record.scope == Scope::User => self.prolong_record(context, &record, until),
+            _ => self.record_withdrawal(context, id, until)?,
+        }
+        Ok(end.unwrap_or(EndState { state: State::Withdrawn, reason: Some(Reason::Publisher), step: 0 }))
+    }
+
+    /// Stores a record without a delivery, which blocks the ID on all devices until `closes_at`.
+    fn record_withdrawal(&mut self, context: &mut Context<'_>, id: &EngagementId, closes_at: LedgerTime) -> Result<(), ExceededLimit> {
+        if context.bytes_left < SETTLED_BYTES {
+            return Err(ExceededLimit::Ledger);
+        }
+        self.reserve_record(context)?;
+        self.last_sequence += 1;
+        let record = Settled {
+            id: id.clone(),
+            window: context.next_window(),
+            device: None,
+            sequence: self.last_sequence,
+            fingerprint: REVISED,
+            times: Times { settled_at: context.at, closes_at, may_be_carried: false },
+            scope: Scope::User,
+            state: State::Withdrawn,
+            reason: Some(Reason::Publisher),
+            step: 0,
+            steps: 1,
+            is_of_campaign: false,
+            campaign_delivery: None,
+            data: None,
+            arm: None,
+        };
+        self.store_record(&record, context);
+        Ok(())
+    }
+
+    fn newest_record(&self, id: &EngagementId) -> Option<Settled> {
+        self.settled.of(id).max_by_key(|record| (record.sequence, record.times.settled_at))
     }
 
     /// Allows an engagement to be delivered again. Withdraws open deliveries and removes the records, so that the next

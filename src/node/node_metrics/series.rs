@@ -10,7 +10,7 @@ use crate::http::spec::openapi;
 use crate::protocol::code::Code;
 use crate::telemetry::names;
 
-const PUBLISH_STATUSES: [&str; 4] = ["queued", "duplicate", "updated", "sent"];
+const PUBLISH_STATUSES: [&str; 5] = ["queued", "duplicate", "updated", "expired", "sent"];
 const PUBLISH_ERRORS: [Code; 8] = [
     Code::BadRequest,
     Code::UnknownField,

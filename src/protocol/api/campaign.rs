@@ -8,7 +8,7 @@ use serde_json::value::RawValue;
 
 use super::fields::{BodyError, Fields, new_id, text_of};
 use super::fingerprint::fingerprint;
-use super::publish::{NOT_BEFORE, NOT_BEFORE_LEAST, Purpose, engagement_of, not_before};
+use super::publish::{NOT_BEFORE, Purpose, engagement_of, not_before, time};
 use super::{experiment, mistakes, targeting};
 use crate::ledger::campaign::options::{CampaignOptions, OnRequest};
 use crate::ledger::campaign::{Audience, CampaignSpec, Change, Reached};
@@ -195,14 +195,6 @@ const AUDIENCES: &str = r#"must be "everyone", "listed", {"tags":{"plan":["pro",
 fn start(fields: &Fields<'_>) -> Result<Option<LedgerTime>, BodyError> {
     const NAME: &str = "starts_at";
     if fields.integer(NAME, NOT_BEFORE)? == Some(0) { Ok(None) } else { time(fields, NAME) }
-}
-
-fn time(fields: &Fields<'_>, name: &'static str) -> Result<Option<LedgerTime>, BodyError> {
-    let at = fields.integer(name, NOT_BEFORE)?;
-    if at.is_some_and(|at| at < NOT_BEFORE_LEAST) {
-        return Err(BodyError::bad(name, "is before 2001; hint: the value looks like seconds, but must be in ms since the epoch"));
-    }
-    Ok(at.map(|at| LedgerTime(at.cast_unsigned())))
 }
 
 pub(super) fn audience_of(audience: &RawValue) -> Result<Audience, BodyError> {

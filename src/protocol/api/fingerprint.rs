@@ -64,6 +64,10 @@ pub(crate) fn fingerprint(engagement: &Engagement, payload: &Value) -> u64 {
         hash.update(b"show_on");
         number(&mut hash, show_on.fingerprint());
     }
+    if let Some(expires_at) = engagement.expires_at {
+        hash.update(b"expires_at");
+        number(&mut hash, expires_at.0);
+    }
     value(&mut hash, payload);
     hash.digest()
 }

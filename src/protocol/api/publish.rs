@@ -38,6 +38,7 @@ pub(crate) const ITEM_FIELDS: &[&str] = &[
     "mode",
     "window",
     "ttl",
+    "expires_at",
     "not_before",
     "priority",
     "max_offers",
@@ -72,8 +73,8 @@ pub(crate) const MAX_OFFERS: RangeInclusive<i64> = 0..=u32::MAX as i64;
 /// The allowed range of `not_before`, up to the end of the year 9999.
 pub(crate) const NOT_BEFORE: RangeInclusive<i64> = 0..=253_402_300_799_999;
 const UNSEEN_AFTER: &str = "unseen_after";
-/// The start of 2001. An earlier non-zero `not_before` is assumed to be in seconds by mistake.
-pub(super) const NOT_BEFORE_LEAST: i64 = 978_307_200_000;
+/// The start of 2001. An earlier time is assumed to be in seconds by mistake.
+const NOT_BEFORE_LEAST: i64 = 978_307_200_000;
 
 /// A parsed publish.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -226,6 +227,7 @@ pub(super) fn engagement_of(
         targets: targets(fields)?,
         window,
         ttl: fields.duration("ttl", WAIT)?,
+        expires_at: time(fields, "expires_at")?,
         // A campaign's `not_before` becomes its start time.
         not_before: if purpose == Purpose::Campaign { None } else { not_before(fields)? },
         priority: fields.integer("priority", PRIORITY)?.map_or(0, |priority| i8::try_from(priority).expect("PRIORITY fits")),
@@ -242,6 +244,9 @@ pub(super) fn engagement_of(
             .transpose()?,
         ..Engagement::new(id, payload)
     };
+    if engagement.not_before.is_some_and(|not_before| engagement.has_expired(not_before)) {
+        return Err(BodyError::bad("expires_at", "must be after `not_before`, or the engagement would never be offered"));
+    }
     engagement.fingerprint = match purpose {
         Purpose::Publish { .. } => publish_fingerprint(&engagement, requested, &meaning),
         Purpose::Campaign => fingerprint(&engagement, &meaning),
@@ -292,11 +297,13 @@ pub(crate) fn equivalent_forms(engagement: &Engagement, link_schemes: &[String])
 
 /// Warns about durations that extend past the end of the engagement.
 fn too_long(engagement: &Engagement, purpose: Purpose) -> Vec<Fault> {
-    let Engagement { window, ttl, unseen_after, not_before, .. } = *engagement;
+    let Engagement { window, ttl, unseen_after, not_before, expires_at, .. } = *engagement;
     let mut faults = Vec::new();
     let window = match (window, purpose) {
         (Some(window), _) => window,
         (None, Purpose::Campaign) => *WINDOW.end(),
+        // The default window lasts until `expires_at`.
+        (None, Purpose::Publish { .. }) if expires_at.is_some() => *WINDOW.end(),
         (None, Purpose::Publish { window_length }) => {
             // The end of a scheduled delivery's window depends on the time of the publish.
             let is_scheduled = not_before.is_some_and(|not_before| not_before.0 > 0);
@@ -321,9 +328,15 @@ fn too_long(engagement: &Engagement, purpose: Purpose) -> Vec<Fault> {
 
 /// Parses the optional `not_before`.
 pub(super) fn not_before(fields: &Fields<'_>) -> Result<Option<LedgerTime>, BodyError> {
-    let at = fields.integer("not_before", NOT_BEFORE)?;
-    if at.is_some_and(|at| (1..NOT_BEFORE_LEAST).contains(&at)) {
-        return Err(BodyError::bad("not_before", "is before 2001; hint: the value looks like seconds, but must be in ms since the epoch"));
+    const NAME: &str = "not_before";
+    if fields.integer(NAME, NOT_BEFORE)? == Some(0) { Ok(Some(LedgerTime(0))) } else { time(fields, NAME) }
+}
+
+/// Parses an optional time, in milliseconds since the Unix epoch.
+pub(super) fn time(fields: &Fields<'_>, name: &'static str) -> Result<Option<LedgerTime>, BodyError> {
+    let at = fields.integer(name, NOT_BEFORE)?;
+    if at.is_some_and(|at| at < NOT_BEFORE_LEAST) {
+        return Err(BodyError::bad(name, "is before 2001; hint: the value looks like seconds, but must be in ms since the epoch"));
     }
     Ok(at.map(|at| LedgerTime(at.cast_unsigned())))
 }

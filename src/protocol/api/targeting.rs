@@ -107,9 +107,9 @@ pub(super) fn warnings(spec: &CampaignSpec) -> Vec<Fault> {
     if let Some(trigger) = &spec.options.trigger {
         warnings.extend(space_warning("trigger.event".to_owned(), trigger.event.as_str()));
         warnings.extend(trigger.condition.iter().flat_map(|condition| condition_warnings("trigger.match", condition)));
-    } else if let Some(index) = spec.options.record.iter().position(|name| name.starts_with(EVENT_PREFIX)) {
-        let must = "names a property of the triggering event, but the campaign has no `trigger`, so it is never recorded";
-        warnings.push(Fault { field: format!("record[{index}]"), must: must.to_owned() });
+    } else {
+        warnings.extend(missing_trigger_warning("record", &spec.options.record, "it is never recorded"));
+        warnings.extend(missing_trigger_warning("personalize", &spec.options.personalize, "its placeholder is never filled"));
     }
     if let Some(goal) = &spec.options.goal {
         warnings.extend(space_warning("goal.event".to_owned(), goal.event.as_str()));
@@ -118,6 +118,13 @@ pub(super) fn warnings(spec: &CampaignSpec) -> Vec<Fault> {
     warnings.extend(spec.engagement.show_on.iter().flat_map(|condition| condition_warnings("engagement.show_on", condition)));
     warnings.extend(spec.options.record.iter().enumerate().filter_map(|(index, name)| space_warning(format!("record[{index}]"), name)));
     warnings
+}
+
+/// Warns about the first of a field's `names` that needs a trigger.
+fn missing_trigger_warning(field: &str, names: &[String], effect: &str) -> Option<Fault> {
+    let index = names.iter().position(|name| name.starts_with(EVENT_PREFIX))?;
+    let must = format!("names a property of the triggering event, but the campaign has no `trigger`, so {effect}");
+    Some(Fault { field: format!("{field}[{index}]"), must })
 }
 
 fn condition_warnings(field: &str, condition: &Condition) -> Vec<Fault> {

@@ -89,6 +89,7 @@ fn ranges_are_inclusive_and_enforced() {
         ("max_offers", [json!(0), json!(4_294_967_295u64)], [json!(-1), json!(4_294_967_296u64)]),
         ("not_before", [json!(0), json!(253_402_300_799_999u64)], [json!(-1), json!(u64::MAX)]),
         ("not_before", [json!(0), json!(978_307_200_000u64)], [json!(1), json!(1_790_000_000)]),
+        ("expires_at", [json!(978_307_200_000u64), json!(253_402_300_799_999u64)], [json!(0), json!(1_790_000_000)]),
         ("window", [json!("1s"), json!("366d")], [json!("999ms"), json!("367d")]),
         ("ttl", [json!("1ms"), json!("366d")], [json!("0s"), json!("367d")]),
         ("snooze", [json!("1ms"), json!("366d")], [json!("0ms"), json!("8785h")]),
@@ -112,7 +113,7 @@ fn nested_value_that_is_no_object_names_only_its_field() {
 
 #[test]
 fn invalid_values_name_their_field() {
-    for name in ["steps", "priority", "max_offers", "not_before"] {
+    for name in ["steps", "priority", "max_offers", "not_before", "expires_at"] {
         for value in [json!("1"), json!(1.5), json!(true), json!([1]), json!({}), json!(1e300)] {
             assert_rejected_field(name, &value);
         }
@@ -337,6 +338,7 @@ fn fire_and_forget_rejects_other_options() {
     assert_eq!(&notice.payload.0[..], br#"{"text":"hi"}"#);
     let others = json!({
         "steps": 1, "settle_on": "shown", "scope": "user", "window": "2m", "ttl": "1s", "not_before": 0, "priority": 0, "max_offers": 0, "snooze": "1h",
+        "expires_at": 1_790_000_000_000u64,
     });
     for (name, value) in others.as_object().unwrap() {
         assert_rejected(with(&json!({"mode": "fire_and_forget", name: value})).to_string().as_bytes(), Code::BadRequest, Some(name));
@@ -386,6 +388,8 @@ fn fingerprint_differs_for_different_content() {
         json!({"ttl": "2m"}),
         json!({"snooze": "2m"}),
         json!({"not_before": 1_790_000_000_000u64}),
+        json!({"expires_at": 1_790_000_000_000u64}),
+        json!({"expires_at": 1_790_000_000_001u64}),
         json!({"priority": 1}),
         json!({"priority": -1}),
         json!({"max_offers": 1}),

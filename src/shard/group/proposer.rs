@@ -400,15 +400,16 @@ impl Proposer {
     }
 
     /// Converts a command's times to ledger time, which matters only while that is ahead of the clock. Otherwise a
-    /// publish would be offered early, a delayed hello could seem older than the connection that it replaces, and a new
-    /// event or `identify` would seem outdated.
+    /// publish would be offered or expire early, a delayed hello could seem older than the connection that it replaces,
+    /// and a new event or `identify` would seem outdated.
     fn in_ledger_time(&self, mut command: Command) -> Command {
         match &mut command {
             Command::Publish { engagement, .. } => {
                 let not_before = engagement.not_before.map(|time| self.stamper.ledger_time_at(time));
+                let expires_at = engagement.expires_at.map(|time| self.stamper.ledger_time_at(time));
                 // The fingerprint stays the same, so a retry is still a duplicate.
-                if not_before != engagement.not_before {
-                    *engagement = Arc::new(Engagement { not_before, ..Engagement::clone(engagement) });
+                if not_before != engagement.not_before || expires_at != engagement.expires_at {
+                    *engagement = Arc::new(Engagement { not_before, expires_at, ..Engagement::clone(engagement) });
                 }
             }
             Command::Attach { attach, .. } => attach.waited = self.stamper.ledger_span(attach.waited),
@@ -462,7 +463,7 @@ impl Proposer {
                 continue;
             }
             add_queue_delay(&mut queued.command, Millis::from(now.saturating_duration_since(queued.queued_at)));
-            if queued.command.version() > version {
+            if queued.command.required_rules() > version {
                 (queued.done)(Err(ProposeError::TooNew));
                 continue;
             }

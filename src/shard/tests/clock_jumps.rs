@@ -72,7 +72,9 @@ async fn scheduled_publish_is_not_early_after_a_clock_correction() {
     clocks.wall_at_start_ms -= 8 * HOUR_MS;
     clock::simulate(Some(clocks));
     let not_before = clock::cluster_ms() + 1_000;
-    let scheduled = Engagement { not_before: Some(LedgerTime(not_before)), ..engagement("tour") };
+    // Ledger time is far beyond this, but the clock is not.
+    let expires_at = Some(LedgerTime(not_before + HOUR_MS.cast_unsigned()));
+    let scheduled = Engagement { not_before: Some(LedgerTime(not_before)), expires_at, ..engagement("tour") };
     assert!(cluster.propose(Command::Publish { user: user(&name), engagement: Arc::new(scheduled) }).await.at >= attached_at);
     assert!(owner.group(SHARD).status().ledger_ahead_ms > 7 * HOUR_MS.cast_unsigned());
     let is_offered = |delivery: &DeliveryView| delivery.state == State::Offered;

@@ -42,6 +42,18 @@ async fn rules_after_takeover(version: Version) -> Version {
 }
 
 #[tokio::test(start_paused = true)]
+async fn command_of_newer_rules_is_rejected_until_all_members_support_them() {
+    let cluster = Cluster::with_rules(3, Version::OLDEST_SERVED).await;
+    let leader = cluster.owner(SHARD).await;
+    let withdrawal = Command::WithdrawBeforePublish { user: user(&user_of(&leader.shards, SHARD)), id: engagement("nps").id };
+    assert_eq!(try_propose(&leader.shards, withdrawal.clone()).await.err(), Some(ProposeError::TooNew));
+    cluster.net.all_know(Version::NEWEST);
+    cluster.propose(withdrawal).await;
+    assert_eq!(leader.group(SHARD).ledger.version(), Some(Version::NEWEST));
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn rejected_upgrade_is_retried_with_the_next_command() {
     let cluster = Cluster::with_rules(3, Version::OLDEST_SERVED).await;
     let leader = cluster.owner(SHARD).await;

@@ -72,7 +72,7 @@ impl RequestSpan {
         let (window, is_new) = match reply {
             PublishReply::Queued { window, .. } => (*window, true),
             PublishReply::Duplicate { window, .. } | PublishReply::Updated { window, .. } => (*window, false),
-            PublishReply::Different { .. } | PublishReply::Full(_) => return,
+            PublishReply::Different { .. } | PublishReply::Full(_) | PublishReply::Expired => return,
         };
         let Some((traces, trace)) = traced(user, id, window) else { return };
         let mut published = self.published.lock().unwrap_or_else(PoisonError::into_inner);

@@ -1,10 +1,12 @@
-//! The properties of a triggering event that a response records.
+//! The properties of a triggering event that a response records or a placeholder shows.
 
 use std::sync::Arc;
 
 use engage::ledger::campaign::Change;
 use engage::ledger::campaign::options::OnRequest;
+use engage::ledger::campaign::revisions::{Edit, Precondition};
 use engage::ledger::campaign::team::{Retention, TeamSettings};
+use engage::ledger::model::effect::Action;
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::TrackReply;
 use engage::ledger::model::time::LedgerTime;
@@ -14,12 +16,12 @@ use engage::ledger::responses::Response;
 use engage::ledger::responses::deletion::Deletion;
 use engage::ledger::targeting::attributes::Attributes;
 use engage::ledger::targeting::recorded::RecordedValues;
-use engage::ledger::{Command, Reply};
+use engage::ledger::{Applied, Command, Reply};
 use serde_json::{Value, json};
 
 use super::campaigns::{id, put};
 use super::responses::{store_of, text};
-use crate::audience::targeting::{DAY, event, restart, send, triggered};
+use crate::audience::targeting::{DAY, event, patch, restart, send, triggered};
 use crate::delivery::merges::{merge, user};
 use crate::formats::snapshots::snapshot_chunks;
 use crate::harness::*;
@@ -182,4 +184,97 @@ fn rule_version_12_stores_the_values_without_an_answer() {
     let mut harness = asked(Version(12));
     harness.dismiss("phone", "nps");
     assert_eq!(stored_attributes(&harness), [r#"{"$event.agent":"firing"}"#]);
+}
+
+/// Returns a user of a survey that shows the amount and the note, and records the agent.
+fn showing(version: Version) -> Harness {
+    let mut spec = triggered(1, 0);
+    spec.options.record = vec!["$event.agent".to_owned()];
+    spec.options.personalize = ["$event.amount", "$event.note"].map(str::to_owned).into();
+    let mut harness = Harness::with_version(version, Settings::default());
+    harness.user = user("ann");
+    put(&mut harness, spec);
+    harness
+}
+
+fn pay(harness: &mut Harness, amount: &str) -> Applied {
+    harness.advance(1);
+    harness.apply(command(harness, &json!({"amount": amount, "agent": "recorded", "other": "unlisted"})))
+}
+
+/// Returns the values for the placeholders of the first offer.
+fn shown_values(applied: Applied) -> Value {
+    let offer = applied.effects.into_iter().find_map(|effect| if let Action::Offer(offer) = effect.action { Some(offer) } else { None });
+    offer.unwrap().values.unwrap().0.into_iter().map(|(_, value)| json!(value.map(|value| value.to_json()))).collect()
+}
+
+#[test]
+fn placeholder_has_the_value_of_the_firing_event_and_of_no_attribute() {
+    let mut harness = showing(Version::NEWEST);
+    harness.user = user("anon");
+    patch(&mut harness, &json!({"$event.note": "attribute", "note": "attribute"}));
+    pay(&mut harness, "80 EUR");
+    pay(&mut harness, "5 EUR");
+    merge(&mut harness);
+    restart(&mut harness);
+    let attach = Command::Attach { user: user("ann"), attach: harness.hello("phone") };
+    assert_eq!(shown_values(harness.apply(attach)), json!(["80 EUR", null]));
+    let test = Command::Test { user: user("ann"), campaign: id() };
+    assert_eq!(shown_values(harness.apply(test)), json!([null, null]));
+    assert!(!is_stored(&harness, "unlisted"));
+}
+
+#[test]
+fn shown_value_is_not_recorded_and_leaves_with_its_delivery() {
+    let mut harness = showing(Version::NEWEST);
+    harness.attach("phone");
+    pay(&mut harness, "80 EUR");
+    assert_eq!(answer(&mut harness, 1), json!({"$event.agent": "recorded"}));
+    assert!(is_stored(&harness, "80 EUR"));
+    harness.dismiss("phone", "nps");
+    assert_eq!((is_stored(&harness, "80 EUR"), is_stored(&harness, "recorded")), (false, true));
+}
+
+#[test]
+fn erasure_and_expiry_free_a_shown_value() {
+    for is_offered in [false, true] {
+        for is_erased in [false, true] {
+            let mut harness = showing(Version::NEWEST);
+            if is_offered {
+                harness.attach("phone");
+            }
+            pay(&mut harness, "80 EUR");
+            assert!(is_stored(&harness, "80 EUR"));
+            if is_erased {
+                harness.apply(Command::Forget { user: user("ann") });
+            } else {
+                harness.advance(2 * HOUR);
+            }
+            assert!(!is_stored(&harness, "80 EUR"), "offered {is_offered}, erased {is_erased}");
+        }
+    }
+}
+
+#[test]
+fn shown_value_shares_the_limit_of_the_recorded_ones() {
+    let mut harness = showing(Version::NEWEST);
+    harness.attach("phone");
+    let event = command(&harness, &json!({"agent": "x".repeat(1_020), "amount": "80 EUR", "note": 7}));
+    assert_eq!(shown_values(harness.apply(event)), json!([null, 7]));
+}
+
+#[test]
+fn rule_version_13_keeps_no_shown_value_and_takes_no_such_edit() {
+    let mut harness = showing(Version(13));
+    harness.attach("phone");
+    assert_eq!(shown_values(pay(&mut harness, "80 EUR")), json!([null, null]));
+    assert!(!is_stored(&harness, "80 EUR"));
+
+    for (name, rules) in [("amount", Version(13)), ("$event.amount", Version(14))] {
+        let mut spec = triggered(1, 0);
+        spec.options.personalize = vec![name.to_owned()];
+        let edit = Edit { id: 1, spec, author: String::new(), precondition: Precondition::None, is_replacement: false };
+        let command = Command::ChangeCampaign { id: id(), change: Change::Edit(Box::new(edit)) };
+        assert_eq!((command.version(), command.required_rules()), (Version(13), rules));
+    }
 }

@@ -11,4 +11,5 @@ mod survey_answers;
 mod outcomes;
 pub mod merges;
 mod timing;
+mod jobs;
 mod revocations;

@@ -5,7 +5,7 @@ use engage::ledger::campaign::CampaignSpec;
 use engage::ledger::model::effect::{Action, OfferTiming};
 use engage::ledger::model::engagement::Engagement;
 use engage::ledger::model::limits::Settings;
-use engage::ledger::model::time::Millis;
+use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::ledger::model::version::Version;
 
 use crate::campaign::campaigns::{nps, put};
@@ -48,6 +48,17 @@ fn ttl_counts_from_the_publish_and_may_outlast_the_window() {
     harness.publish(Engagement { window: Some(Millis(10_000)), ttl: Some(Millis(30_000)), ..engagement("a") });
     harness.advance(4_000);
     assert_eq!(timing_of_offer(&mut harness).unwrap().ttl_left, Some(Millis(26_000)));
+}
+
+#[test]
+fn expires_at_counts_as_a_ttl_from_the_publish() {
+    for (left_ms, is_urgent) in [(FIVE_MINUTES.0, true), (FIVE_MINUTES.0 + 1, false)] {
+        let mut harness = Harness::new();
+        harness.publish(Engagement { priority: 100, expires_at: Some(LedgerTime(harness.now + left_ms)), ..engagement("a") });
+        harness.advance(4_000);
+        let ttl_left = Some(Millis(left_ms - 4_000));
+        assert_eq!(timing_of_offer(&mut harness), Some(OfferTiming { is_urgent, ttl_left, has_fixed_lifetime: true }));
+    }
 }
 
 #[test]

@@ -93,6 +93,8 @@ fn replies_and_effects_round_trip() {
         Reply::Attach(AttachReply::Full),
         Reply::Attach(AttachReply::Replaced),
         Reply::Attach(AttachReply::Late),
+        Reply::Publish(PublishReply::Expired),
+        Reply::Exceeded(ExceededLimit::Records),
         Reply::Withdraw(None),
         Reply::Withdraw(Some(EndState { state: State::Expired, reason: Some(Reason::MaxOffers), step: 1 })),
         Reply::Done,
@@ -184,6 +186,9 @@ fn commands_round_trip() {
     assert_round_trip(&Command::Ack { user: user.clone(), by: By::posted(device.clone()), ack: Ack::new(id(), window(), 0, None) });
     assert_round_trip(&Command::Dismiss { user: user.clone(), by: By::posted(device.clone()), id: id(), window: window() });
     assert_round_trip(&Command::Withdraw { user: user.clone(), id: id() });
+    assert_round_trip(&Command::WithdrawBeforePublish { user: user.clone(), id: id() });
+    let with_deadline = Engagement { expires_at: Some(LedgerTime(5)), ..tour("a", 3) };
+    assert_round_trip(&Command::Publish { user: user.clone(), engagement: with_deadline.into() });
     assert_round_trip(&Command::Forget { user: user.clone() });
     assert_round_trip(&Command::Notice { user, id: id(), device: Some(device), outcome: NoticeOutcome::Seen });
     assert_round_trip(&Command::Advance);

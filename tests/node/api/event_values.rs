@@ -1,4 +1,4 @@
-//! Responses that record the properties of their triggering event.
+//! Responses that record the properties of their triggering event, and placeholders that show them.
 
 use serde_json::{Value, json};
 
@@ -90,5 +90,26 @@ async fn links_that_outlast_the_trigger_get_a_warning() {
         let links = Api::admin(&node).post("/v1/campaigns/nps/links", &json!({"users": ["ann"], "expires": lifetime})).await;
         let is_warned = [saved, links].map(|response| response.ok(200)["warnings"].to_string().contains("the trigger expires after"));
         assert_eq!(is_warned, expected, "{fields}");
+    }
+}
+
+#[tokio::test]
+async fn placeholder_shows_a_property_of_the_firing_event() {
+    let node = dedicated(&[]);
+    let (api, survey) = (Api::admin(&node), Survey::start(node.address_of(), "nps").await);
+    let mut spec = survey.spec(1);
+    spec["personalize"] = json!(["$event.amount", "$event.card"]);
+    spec["engagement"]["payload"]["title"] = json!("{{$event.amount}} from {{$event.card|your card}}");
+    assert!(survey.put(&spec).await.text.contains("its placeholder is never filled"));
+    spec["trigger"] = json!({"event": "paid"});
+    assert!(!survey.put(&spec).await.text.contains("never filled"));
+
+    api.post("/v1/users/ann/events", &json!({"event": "paid", "properties": {"amount": "80 EUR"}})).await.ok(200);
+    let message = json!({"type": "track", "userId": "bob", "event": "paid", "properties": {"amount": 5, "card": "Visa"}});
+    api.post("/v1/batch", &json!({"batch": [message]})).await.ok(200);
+    let held = api.get("/v1/users/ann/export").await.ok(200)["event_properties"].take();
+    assert_eq!(held, json!([{"campaign": "nps", "properties": {"amount": "80 EUR"}}]));
+    for (user, title) in [("ann", "80 EUR from your card"), ("bob", "5 from Visa")] {
+        assert_eq!(survey.offer_to(&survey.user(user)).await.1["payload"]["title"], title);
     }
 }

@@ -1,4 +1,4 @@
-//! Fields that the Rust client offers through separate methods, because its released structs cannot gain them.
+//! Fields that the Rust client offers through separate methods.
 
 use engage::client::{Ack, Api, Connection, Hello, Offer, OutcomesQuery, Publish, ServerMessage};
 use serde_json::json;

@@ -5,6 +5,7 @@ mod bulk;
 mod derived;
 mod dry_run;
 mod ids;
+mod jobs;
 mod notices;
 mod validation;
 mod warnings;

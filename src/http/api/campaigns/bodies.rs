@@ -55,7 +55,7 @@ pub(crate) struct CampaignBody {
     /// The questions whose answers follow-ups can test.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub remember: Vec<String>,
-    /// The attributes that replace placeholders in the payload.
+    /// The attributes and event properties that replace placeholders in the payload.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub personalize: Vec<String>,
     /// Present if the campaign neither waits for the global cap nor counts towards it.

@@ -67,7 +67,8 @@ pub(crate) struct Definition {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Option<Vec<String>>, max_items = 4)]
     remember: Vec<String>,
-    /// The attributes that replace placeholders in the payload's text.
+    /// The attributes that replace placeholders in the payload's text. `$event.NAME` is a property of the event that
+    /// fired the trigger.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Option<Vec<String>>, max_items = 16)]
     personalize: Vec<String>,

@@ -51,7 +51,7 @@ pub(crate) fn of_messages() -> Vec<(&'static str, Object)> {
 
 /// Returns the enums and maps that only the HTTP API uses, by name.
 pub(crate) fn of_api() -> Vec<(&'static str, Object)> {
-    let published = ["queued", "duplicate", "updated", "sent"];
+    let published = ["queued", "duplicate", "updated", "expired", "sent"];
     let of_item: Vec<&str> = published.into_iter().chain(["error"]).collect();
     vec![
         ("Reason", one_of("Why a delivery ended without a user action.", &Reason::ALL)),
@@ -63,7 +63,7 @@ pub(crate) fn of_api() -> Vec<(&'static str, Object)> {
         (
             "PublishStatus",
             one_of(
-                "`queued`: committed. `duplicate`: already published, nothing changed. `updated`: the payload was replaced. `sent`: passed to the connected devices.",
+                "`queued`: committed. `duplicate`: already published, nothing changed. `updated`: the payload was replaced. `expired`: `expires_at` has passed, nothing is shown. `sent`: passed to the connected devices.",
                 &published,
             ),
         ),

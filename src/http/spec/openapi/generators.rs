@@ -88,7 +88,7 @@ fn finish_schemas(schemas: &mut Map<String, Value>) {
     of_campaign["description"] =
         "The engagement delivered to each user of a campaign. `null` is the same as omitting a field, except for `payload`.".into();
     if let Some(properties) = of_campaign["properties"].as_object_mut() {
-        properties.retain(|name, _| !["id", "mode", "scope", "revision"].contains(&name.as_str()));
+        properties.retain(|name, _| !["id", "mode", "scope", "revision", "expires_at"].contains(&name.as_str()));
         properties["not_before"]["description"] = "Used as the campaign's `starts_at`, unless `starts_at` is later.".into();
     }
     of_campaign["required"] = json!(["payload"]);

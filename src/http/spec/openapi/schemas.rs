@@ -37,6 +37,10 @@ pub struct Publish {
     /// Time after the publish at which the delivery expires, up to 366d.
     #[schema(pattern = r"^(0|[1-9][0-9]*)(ms|s|m|h|d)$", examples("90s", "24h"))]
     ttl: Option<String>,
+    /// Time at which the delivery expires, in milliseconds since the Unix epoch, less than 366d ahead. Unlike a `ttl`,
+    /// it is the same for a late or repeated request. The publish stays a duplicate at least until then.
+    #[schema(minimum = 978_307_200_000_i64, maximum = 253_402_300_799_999_i64)]
+    expires_at: Option<i64>,
     /// Earliest time to offer the engagement, in milliseconds since the Unix epoch. The default, 0, means immediately.
     #[schema(minimum = 0, maximum = 253_402_300_799_999_i64)]
     not_before: Option<i64>,

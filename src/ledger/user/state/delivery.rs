@@ -541,7 +541,7 @@ impl Delivery {
             // A campaign is delivered once per window, so the record spans the whole window even if the campaign ends
             // first.
             Some(window) => self.published_at.plus(window),
-            None => self.closes_at,
+            None => self.content.blocks_until(self.closes_at),
         };
         let is_unoffered_publish = self.state == State::Queued && !is_seen && !self.is_of_campaign() && self.data().is_none();
         let may_get_data = ending.state != State::Completed && !(is_unoffered_publish && context.settings.version.keeps_late_records());

@@ -9,7 +9,7 @@ use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::Context;
 use crate::ledger::user::answers::SettledData;
 
-/// The fingerprint of an engagement that had revisions. A publish of any revision counts as a duplicate.
+/// The fingerprint of an engagement that had revisions, or whose content is unknown. Any publish counts as a duplicate.
 pub(crate) const REVISED: u64 = 0;
 /// From rule version 13, a direct publish replaces [`REVISED`] with this upper half and the lower half of its own
 /// fingerprint. That is enough to tell a retry of the last revision from a revision that came too late.

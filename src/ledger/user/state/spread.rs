@@ -9,7 +9,7 @@ use crate::ledger::model::{Content, DeviceId, EngagementId, LedgerTime, State, W
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::Delivery;
 
-/// A published device-scoped engagement. It is kept until its window closes, so that duplicates are detected.
+/// A published device-scoped engagement. It is kept until [`Spread::kept_until`], so that duplicates are detected.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Spread {
     pub sequence: u64,
@@ -31,6 +31,11 @@ impl Spread {
 
     pub(crate) fn is_of(&self, id: &EngagementId) -> bool {
         self.content.is_of(id)
+    }
+
+    /// Returns when its window closes, or its `expires_at` if that is later.
+    pub(crate) fn kept_until(&self) -> LedgerTime {
+        self.content.blocks_until(self.closes_at)
     }
 
     /// Returns whether the spread waits for its first device. Until then it counts as one delivery.
@@ -84,6 +89,7 @@ impl Spread {
     }
 
     pub(crate) fn expiry_reason(&self) -> Reason {
-        if self.expires_at < self.closes_at { Reason::Ttl } else { Reason::WindowClosed }
+        let is_at_deadline = self.content.expires_at() == Some(self.expires_at);
+        if self.expires_at < self.closes_at || is_at_deadline { Reason::Ttl } else { Reason::WindowClosed }
     }
 }

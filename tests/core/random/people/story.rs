@@ -317,6 +317,7 @@ impl Plan {
             // A campaign cannot set these.
             scope: Scope::User,
             not_before: None,
+            expires_at: None,
             revision: 0,
             campaign: 0,
         };
