@@ -89,3 +89,16 @@ test("an event's properties are recorded while the campaign has its trigger", as
   await page.getByText("Immediately", { exact: true }).click();
   assert.deepEqual((await save(page)).record, ["plan"]);
 });
+
+test("a placeholder shows a property of the trigger's event", async (t) => {
+  const page = await open(t, "/new?template=cancellation");
+  await field(question(page, 1), "Title").fill("Why leave {{$event.plan|us}}?");
+  assert.ok(await field(page, "Fill in “plan (event)”").isChecked());
+  await field(page, "Sample plan (event)").fill("Pro");
+  await page.getByRole("region", { name: "Preview" }).getByText("Why leave Pro?").waitFor();
+  await link(page, "Timing").click();
+  await page.getByText("Immediately", { exact: true }).click();
+  await link(page, "Review").click();
+  await page.getByText("so its placeholder is never filled").first().waitFor();
+  assert.deepEqual((await save(page)).personalize, ["$event.plan"]);
+});

@@ -6,6 +6,7 @@ import { useDebounce } from "use-debounce";
 import { NODE_URL } from "@/api/client";
 import type { Definition } from "@/api/types";
 import { defaultVariant, variantOptions, type Winner } from "@/features/experiments/variants";
+import { recordedLabel } from "@/features/targeting/form";
 import { isSameJson } from "@/lib/json";
 import { TYPING_PAUSE_MS } from "@/lib/typing";
 import { IconButton } from "@/ui/Button";
@@ -59,7 +60,7 @@ export function Preview({ payload, settings, lang }: PreviewProps): ReactNode {
         {[...samples].map(([name, sample]) => (
           <TextField
             key={name}
-            label={`Sample ${name}`}
+            label={`Sample ${recordedLabel(name)}`}
             placeholder="Not set"
             hint={unknown?.has(name) && <span className="text-warning">{unknown.get(name)}</span>}
             value={sample}

@@ -1,9 +1,11 @@
 import { useQuery } from "@tanstack/react-query";
 import { attributesQuery } from "@/features/targeting/attributes";
+import { isEventProperty } from "@/features/targeting/form";
 import { findCloseMatch } from "@/lib/closeMatch";
 
-/** Returns a warning for each placeholder name that no user has, or undefined while the attributes are loading. */
-export function useUnknownAttributes(names: readonly string[]): Map<string, string> | undefined {
+/** Returns a warning for each named attribute that no user has, or undefined while the attributes are loading. */
+export function useUnknownAttributes(placeholders: readonly string[]): Map<string, string> | undefined {
+  const names = placeholders.filter((name) => !isEventProperty(name));
   const { data, error, isLoading } = useQuery({ ...attributesQuery, enabled: names.length > 0 });
   if (isLoading) return undefined;
   const known = data?.attributes.map(({ name }) => name) ?? [];

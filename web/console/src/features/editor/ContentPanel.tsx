@@ -88,7 +88,7 @@ function UserDataCards({ editor: { work, definition, edit } }: { editor: EditorS
       <OptionalCard
         title="Personalisation"
         isSet={options.personalize.length > 0}
-        description="Type {{first_name|there}} in a text to show that attribute, or “there” if the user does not have it."
+        description="Type {{first_name|there}} in a text to show that attribute, or “there” if the user does not have it. If an event triggers the campaign, {{$event.amount}} shows its property “amount”."
       >
         {checkboxes("personalize", "Fill in")}
       </OptionalCard>

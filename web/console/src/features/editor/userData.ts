@@ -6,6 +6,7 @@ import { type ContentForm, parseContent } from "@/features/content/form";
 import { asBuiltIn } from "@/features/content/payload";
 import { placeholdersIn } from "@/features/content/personalize";
 import { canRemember, own, questionsOf } from "@/features/results/questions/model";
+import { recordedLabel } from "@/features/targeting/form";
 
 export const REMEMBER_MAX = 4;
 
@@ -34,7 +35,12 @@ export function optionsOf(definition: Definition, content: ContentForm): Record<
         question.type === "rating" ? Boolean(question.score) : question.type === "buttons" && settle_on !== "shown",
     }));
   // An app that renders its own payload may use braces for its own templates.
-  const toOption = (name: string): UserDataOption => ({ key: name, name, label: name, isDefault: isBuiltIn });
+  const toOption = (name: string): UserDataOption => ({
+    key: name,
+    name,
+    label: recordedLabel(name),
+    isDefault: isBuiltIn,
+  });
   const names = new Set([...placeholdersIn([payload, definition.variants]), ...(definition.personalize ?? [])]);
   return {
     remember: isBuiltIn ? questions : (definition.remember ?? []).map(toOption),
