@@ -121,6 +121,7 @@ const RULES: &[fn(&Facts<'_>) -> Vec<Violation>] = &[
 const RULES_OF_IDS: &[fn(&Facts<'_>) -> Vec<Violation>] = &[
     rules::buffer::violations,
     rules::server_time::violations,
+    rules::jobs::violations,
     rules::hooked::violations,
     rules::triggers::violations,
     rules::variants::violations,

@@ -161,6 +161,7 @@ fn renumber(what: &mut Event, process: u16) -> Result<(), u64> {
         | Event::Ended { session, .. } => session,
         Event::Run(_)
         | Event::Rules { .. }
+        | Event::Job { .. }
         | Event::Fault { .. }
         | Event::Outcome { .. }
         | Event::Last { .. }

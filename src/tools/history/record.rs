@@ -77,6 +77,17 @@ pub enum OnRequest {
     Repeat,
 }
 
+/// The response to a request from a job queue.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum JobResult {
+    Queued,
+    Duplicate,
+    Expired,
+    /// A withdrawal with `before_publish` returned 200.
+    Withdrawn,
+}
+
 /// A timestamped event.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Entry {
@@ -209,6 +220,12 @@ pub enum Event {
         user: String,
         id: String,
         state: String,
+    },
+    /// A publish with `expires_at`, or its withdrawal, has returned.
+    Job {
+        user: String,
+        id: String,
+        result: JobResult,
     },
     Hello {
         session: Session,
@@ -467,6 +484,7 @@ impl Event {
             Event::Unanswered { .. } => "unanswered",
             Event::GaveUp { .. } => "gave_up",
             Event::TakeBack { .. } => "take_back",
+            Event::Job { .. } => "job",
             Event::Withdrawn { .. } => "taken_back",
             Event::Hello { .. } => "hello",
             Event::Welcome { .. } => "welcome",

@@ -91,6 +91,7 @@ pub fn about<'a>(entries: &'a [Entry], violation: &Violation) -> Vec<&'a Entry> 
         | Event::Export { id }
         | Event::Exported { id } => *id == key.id,
         Event::Erase { user } | Event::Erased { user } => *user == key.user,
+        Event::Job { user, id, .. } => names(user, id),
         Event::Survey { campaign }
         | Event::Trigger { campaign, .. }
         | Event::Requestable { campaign, .. }

@@ -74,6 +74,7 @@ pub(crate) fn without_erased(entries: &[Entry]) -> Option<Vec<Entry>> {
         Event::Counted { id, .. } => was_connected || engagements.contains(id.as_str()),
         Event::Experiment { campaign, .. } => engagements.contains(campaign.as_str()),
         Event::Track { user, .. } | Event::Tracked { user, .. } | Event::Variant { user, .. } => is_erased(user),
+        Event::Job { user, .. } => is_erased(user),
         _ => {
             what.key().is_some_and(|key| is_erased(&key.user))
                 || session_of(what).is_some_and(|session| sessions.contains(&session))

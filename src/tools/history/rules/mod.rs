@@ -16,6 +16,7 @@ pub(crate) mod buffer;
 pub(crate) mod undisturbed;
 pub(crate) mod acks_first;
 pub(crate) mod withdrawn;
+pub(crate) mod jobs;
 pub(crate) mod phantom;
 pub(crate) mod live;
 pub(crate) mod offer_count;

@@ -3,6 +3,7 @@
 mod cap;
 mod clock_steps;
 mod documented;
+mod jobs;
 mod large;
 mod unusual;
 mod planted;
