@@ -41,6 +41,7 @@ use crate::workloads::backups;
 use crate::workloads::campaigns;
 use crate::workloads::cap;
 use crate::workloads::experiment;
+use crate::workloads::jobs;
 use crate::workloads::publisher;
 use crate::workloads::sign_ins;
 use crate::workloads::triggers;
@@ -298,6 +299,7 @@ async fn run_workloads(context: Context, signals: Rc<Signals>, plan: Plan, root:
     workloads.extend(plan.has_requests.then(|| requests::start(&context, &plan)));
     workloads.extend(plan.has_visitors.then(|| visitors::start(&context, seed)));
     workloads.extend((seed % 5 == 2).then(|| imports::start(&context, seed)));
+    workloads.extend((seed % 5 == 4).then(|| jobs::start(&context, &plan)));
     while !signals.is_healed.get() {
         tokio::time::sleep(Duration::from_millis(20)).await;
     }

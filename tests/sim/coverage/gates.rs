@@ -97,6 +97,9 @@ pub const PATHS: &[(&str, u64)] = &[
     ("campaign_capped", 10),
     // One seed in five imports completions.
     ("import_merged", 5),
+    // One seed in five runs a job queue.
+    ("job_duplicate", 5),
+    ("job_expired", 2),
     // About one seed in three has requests.
     ("request_offered", 50),
     ("request_completed", 10),

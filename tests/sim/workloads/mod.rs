@@ -1,6 +1,7 @@
 //! The workloads that call the HTTP API, and their helpers.
 
 pub mod publisher;
+pub mod jobs;
 pub mod campaigns;
 pub mod cap;
 pub mod requests;
