@@ -10,7 +10,8 @@
 //!
 //! | Response store | Limit | Freed by |
 //! |---|---|---|
-//! | Responses, user index | `responses.max_bytes`, which does not count the index | Deleting the response or its campaign, retention, or erasing the user |
+//! | Responses, and their indexes by user and by change | `responses.max_bytes`, which does not count the indexes | Deleting the response or its campaign, retention, or erasing the user |
+//! | Tombstones of deleted responses | 1,000,000 per shard | 31 days, or newer tombstones |
 //!
 //! | Cluster metadata | Limit | Freed by |
 //! |---|---|---|

@@ -223,7 +223,8 @@ impl Merges {
             let query = ResponseQuery::User { user: from.clone(), after };
             let ResponseReply::Page { responses, next } = self.read.responses(self.read.shard_of(from), &query).await? else { break };
             for Response { key, record } in responses.into_iter().filter(|response| part.moves(&response.key)) {
-                moved.push(Response { key, record: ResponseRecord { data: None, ..record } });
+                // The target numbers the record itself, and its rules may be too old to encode a number.
+                moved.push(Response { key, record: ResponseRecord { data: None, sequence: 0, ..record } });
             }
             has_more = next.is_some();
             after = next;

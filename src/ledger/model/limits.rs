@@ -3,7 +3,9 @@
 //! They reach the ledger through a `Takeover` or `Upgrade` command, never directly from the configuration. Replaying a
 //! log under a different configuration therefore gives the same state.
 
+use hmac::{Hmac, KeyInit as _, Mac};
 use serde::{Deserialize, Serialize};
+use sha2::Sha256;
 
 use super::extensible::impl_extensible;
 use super::time::Millis;
@@ -65,6 +67,18 @@ impl_extensible!(
 /// A random key, or all zeros if none is set. `Debug` does not print it.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HashKey(pub [u8; 16]);
+
+impl HashKey {
+    /// Returns the truncated HMAC-SHA-256 of the concatenated parts.
+    pub(crate) fn hash(self, parts: &[&[u8]]) -> [u8; 16] {
+        let mut mac = Hmac::<Sha256>::new_from_slice(&self.0).expect("HMAC accepts keys of any length");
+        for part in parts {
+            mac.update(part);
+        }
+        let digest = mac.finalize().into_bytes();
+        std::array::from_fn(|index| digest[index])
+    }
+}
 
 impl std::fmt::Debug for HashKey {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {

@@ -61,6 +61,11 @@ impl Version {
         self >= Version::LATE_RECORDS
     }
 
+    /// The response store numbers its records and keeps tombstones, for the feed of changes.
+    pub(crate) fn tracks_response_changes(self) -> bool {
+        self >= Version::FOURTEENTH
+    }
+
     /// Every node keeps a webhook's encrypted URL. An older node would drop it, and post to the masked one.
     pub(crate) fn seals_webhook_urls(self) -> bool {
         self >= Version::FOURTEENTH

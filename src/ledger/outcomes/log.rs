@@ -462,6 +462,11 @@ impl OutcomeLog {
         self.totals[what as usize]
     }
 
+    /// Returns the number of outcomes ever appended on this shard.
+    pub(crate) fn appended_count(&self) -> u64 {
+        self.totals.iter().sum()
+    }
+
     /// Returns the named readers.
     #[must_use]
     pub fn readers(&self) -> &Readers {

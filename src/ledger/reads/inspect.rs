@@ -12,7 +12,6 @@ use crate::ledger::model::reply::{ExceededLimit, PublishReply};
 use crate::ledger::model::view::{Counts, DeliveryView, FeedState, MergeView, UserView};
 use crate::ledger::model::{Command, Engagement, EngagementId, LedgerTime, Reply, Settings, UserId, WindowId};
 use crate::ledger::outcomes::log::OutcomeLog;
-use crate::ledger::outcomes::outcome::OutcomeKind;
 use crate::ledger::storage::snapshot::View;
 use crate::ledger::user::User;
 
@@ -115,7 +114,7 @@ impl Ledger {
         FeedState {
             before_oldest: log.before_oldest(),
             last: log.last(),
-            ever: OutcomeKind::ALL.iter().map(|what| log.total(*what)).sum(),
+            ever: log.appended_count(),
             bytes: log.bytes(),
             bytes_max: self.settings.outcomes_bytes_max,
             readers: log.readers().iter().map(|(name, reader)| (name.clone(), *reader)).collect(),

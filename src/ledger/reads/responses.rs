@@ -3,7 +3,8 @@
 use crate::ledger::campaign::registry::CatalogScope;
 use crate::ledger::features::moves::take_moves_to;
 use crate::ledger::ledger::Ledger;
-use crate::ledger::model::UserId;
+use crate::ledger::model::limits::HashKey;
+use crate::ledger::model::{EngagementId, UserId};
 use crate::ledger::responses::{PendingDuplicate, ResponseKey};
 
 /// Maximum number of pending duplicates that one read returns.
@@ -14,6 +15,31 @@ impl Ledger {
     #[must_use]
     pub fn response_sequence(&self) -> u64 {
         self.response_sequence
+    }
+
+    /// Returns the key for the feed of changed responses, or `None` if the rules are too old for that feed.
+    pub(crate) fn feed_hash_key(&self) -> Option<HashKey> {
+        self.settings.version.tracks_response_changes().then_some(self.settings.hash_key)
+    }
+
+    /// Distinguishes this shard from that of another cluster, and from every restored copy of itself. A restore keeps
+    /// the hash key, but moves the number at which the outcomes start.
+    #[must_use]
+    pub fn history_id(&self) -> u32 {
+        let start = self.outcomes.last().wrapping_sub(self.outcomes.appended_count());
+        // No ID and no response's key starts with this byte.
+        let hash = self.settings.hash_key.hash(&[&[0xff], &start.to_be_bytes()]);
+        u32::from_be_bytes(std::array::from_fn(|index| hash[index]))
+    }
+
+    /// Returns the ID of the stored campaign with this number.
+    pub(crate) fn campaign_id(&self, number: u64) -> Option<EngagementId> {
+        self.campaigns.by_number(number).map(|campaign| campaign.id().clone())
+    }
+
+    /// Returns the number of the stored campaign with this ID.
+    pub(crate) fn campaign_number(&self, id: &EngagementId) -> Option<u64> {
+        self.campaigns.get(id).map(|campaign| campaign.number)
     }
 
     /// Returns whether the response store was reported as full.

@@ -58,6 +58,7 @@ impl Import {
             is_superseded,
             is_late: false,
             variant: None,
+            sequence: 0,
         };
         let key = ResponseKey { campaign: campaign.campaign_number, user, window: window? };
         campaign.stores(&record).then_some((Response { key, record }, cause))

@@ -7,7 +7,7 @@
 //! - `features::recording` decides when a delivery changes its response, and [`deletion`] describes one to remove.
 //! - [`revocation`] describes an erasure, a deletion or a sign-out, so that a restore can repeat it.
 //! - [`import`] derives responses from outcomes, for the upgrade to rule version 7.
-//! - [`query`] defines the reads of a shard's store.
+//! - [`query`] defines the reads of a shard's store, and [`feed`] the feed of its changes.
 //! - [`questions`] reads a payload's questions, and [`layouts`] keeps them across edits.
 //! - `answer_set` combines the answers that a device sends with the stored ones.
 //! - [`pairing`] and [`question_map`] relate the answers of all revisions, [`filter`] selects responses, and [`summary`]
@@ -19,6 +19,7 @@ pub mod deletion;
 pub mod revocation;
 pub(crate) mod import;
 pub(crate) mod query;
+pub mod feed;
 pub mod questions;
 pub mod layouts;
 pub(crate) mod pairing;
@@ -105,8 +106,18 @@ pub struct ResponseRecord {
     /// The user's variant, if the campaign has variants.
     #[serde(default)]
     pub variant: Option<VariantId>,
+    /// The number of the last [`ResponseChange`] to this record, or 0 before rule version 14. The store sets it.
+    #[serde(default)]
+    pub sequence: u64,
 }
-impl_extensible!(ResponseRecord, released: 0, first: u64, as_released: |_| false, until 9: |record| !record.is_late && record.variant.is_none());
+impl_extensible!(
+    ResponseRecord,
+    released: 0,
+    first: u64,
+    as_released: |_| false,
+    until 9: |record| !record.is_late && record.variant.is_none() && record.sequence == 0,
+    until 11: |record| record.sequence == 0
+);
 
 /// A response with its key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -150,6 +161,7 @@ impl ResponseRecord {
             is_superseded: false,
             is_late: false,
             variant: None,
+            sequence: 0,
         }
     }
 

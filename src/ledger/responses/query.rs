@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::feed::{AnsweredDelivery, ChangePage, DeletionPage, FeedKey, Position, ShardCursor};
 use super::rows::{Row, RowQuery};
 use super::summary::{SummarySpec, Tally};
 use super::topics::Topics;
@@ -52,6 +53,18 @@ pub enum ResponseQuery {
     },
     /// Returns [`ResponseReply::Rows`]. A node of 0.8.0 does not respond to it.
     Rows(Box<RowQuery>),
+    /// Returns [`ResponseReply::Changes`]. This and the next two queries need rule version 14.
+    Changes {
+        after: Option<ShardCursor>,
+        limit: usize,
+    },
+    /// Returns [`ResponseReply::Deletions`]. Without `after`, it starts after the newest deletion.
+    Deletions {
+        after: Option<Position>,
+        limit: usize,
+    },
+    /// Returns [`ResponseReply::FeedKeys`].
+    FeedKeys(Vec<AnsweredDelivery>),
 }
 
 /// The result of a [`ResponseQuery`].
@@ -80,6 +93,11 @@ pub enum ResponseReply {
         digest: u64,
         next: Option<ResponseKey>,
     },
+    /// `None` if the cursor has expired.
+    Changes(Option<ChangePage>),
+    Deletions(DeletionPage),
+    /// One entry for each delivery, which is `None` unless its response is stored.
+    FeedKeys(Vec<Option<FeedKey>>),
 }
 
 /// The contents of one shard's store.

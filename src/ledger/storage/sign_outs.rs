@@ -6,9 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use hmac::{Hmac, KeyInit as _, Mac};
-use sha2::Sha256;
-
 use crate::ledger::model::limits::HashKey;
 use crate::ledger::model::time::NEVER;
 use crate::ledger::model::{LedgerTime, UserId};
@@ -41,15 +38,12 @@ pub(crate) enum Revoked {
     Links,
 }
 
-pub(crate) fn hash(HashKey(key): HashKey, user: &UserId, revoked: Revoked) -> HashedId {
-    let mut mac = Hmac::<Sha256>::new_from_slice(&key).expect("HMAC accepts keys of any length");
-    mac.update(user.as_bytes());
-    if revoked == Revoked::Links {
+pub(crate) fn hash(key: HashKey, user: &UserId, revoked: Revoked) -> HashedId {
+    match revoked {
+        Revoked::AllTokens => key.hash(&[user.as_bytes()]),
         // No ID has this byte.
-        mac.update(&[0]);
+        Revoked::Links => key.hash(&[user.as_bytes(), &[0]]),
     }
-    let digest = mac.finalize().into_bytes();
-    std::array::from_fn(|index| digest[index])
 }
 
 impl ErasedSignOuts {

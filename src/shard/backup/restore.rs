@@ -185,7 +185,7 @@ pub(crate) fn restore(
         save(&unfinished, shard, &view, node)?;
         let folder = unfinished.join(shard.0.to_string()).join(RESPONSES_FOLDER);
         let responses = ResponseStore::empty(Arc::new(empty_ledger()), Some(folder.clone()));
-        match responses.install(&ledger, &mut section) {
+        match responses.restore(&ledger, &mut section) {
             Ok(()) => {}
             Err(ReadError::Io(source)) if source.raw_os_error().is_some() => return Err(failed("writing", &folder)(source).into()),
             Err(damage) => return Ok(Err(damage)),

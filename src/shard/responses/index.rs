@@ -16,13 +16,12 @@ use crate::ledger::responses::ResponseKey;
 /// The first byte of every index key. Keys of records start with a lower byte.
 pub(super) const INDEX: u8 = 0xfe;
 /// Present once every record has an entry.
-const COMPLETE_KEY: &[u8] = b"\xffindex-2";
+pub(super) const USERS_COMPLETE_KEY: &[u8] = b"\xffindex-2";
 const CAMPAIGN_BYTES: usize = size_of::<u64>();
-/// The number of records that one pass of background work indexes, and (below) between two writes.
-const RECORDS_PER_PASS: usize = 32 * 1024;
+/// The number of records that background work indexes between two writes.
 const RECORDS_AT_A_TIME: usize = 512;
 
-/// How much of the index exists.
+/// How much of an index exists.
 #[derive(Clone, Debug, Default)]
 pub(super) enum Index {
     #[default]
@@ -33,8 +32,8 @@ pub(super) enum Index {
 }
 
 impl Index {
-    pub fn load(table: &Table) -> io::Result<Index> {
-        Ok(table.get(COMPLETE_KEY)?.map_or(Index::Absent, |_| Index::Complete))
+    pub fn load(table: &Table, complete_key: &[u8]) -> io::Result<Index> {
+        Ok(table.get(complete_key)?.map_or(Index::Absent, |_| Index::Complete))
     }
 
     /// Adds the entry of a new record.
@@ -78,20 +77,37 @@ impl ResponseStore {
     }
 
     /// Indexes a limited number of the records that have no entry yet.
-    pub(super) fn build_index(&self) -> io::Result<()> {
-        for _ in 0..RECORDS_PER_PASS / RECORDS_AT_A_TIME {
-            let mut totals = self.totals();
-            let after = match &totals.index {
+    pub(super) fn build_user_index(&self, batch_count: usize) -> io::Result<()> {
+        let add = |_: &Totals, table: &Table, key: &[u8], _: &[u8]| -> io::Result<()> {
+            table.set(&entry_of(key), Some(&[]));
+            Ok(())
+        };
+        self.build(|totals| &mut totals.index, USERS_COMPLETE_KEY, batch_count, add)
+    }
+
+    /// Continues to build an index, by passing the key and value of each further record to `add`.
+    pub(super) fn build(
+        &self,
+        index_of: fn(&mut Totals) -> &mut Index,
+        complete_key: &[u8],
+        batch_count: usize,
+        add: impl Fn(&Totals, &Table, &[u8], &[u8]) -> io::Result<()>,
+    ) -> io::Result<()> {
+        for _ in 0..batch_count {
+            let totals = &mut *self.totals();
+            let after = match index_of(totals) {
                 Index::Absent => None,
                 Index::Building(after) => after.clone(),
                 Index::Complete => break,
             };
             let batch = self.scan(&[], after.as_deref()).take(RECORDS_AT_A_TIME).collect::<io::Result<Vec<Pair>>>()?;
             let table = self.table_for_writing()?;
-            batch.iter().for_each(|(key, _)| table.set(&entry_of(key), Some(&[])));
-            totals.index = batch.last().map_or(Index::Complete, |(key, _)| Index::Building(Some(key.clone())));
+            for (key, value) in &batch {
+                add(totals, table, key, value)?;
+            }
+            *index_of(totals) = batch.last().map_or(Index::Complete, |(key, _)| Index::Building(Some(key.clone())));
             if batch.is_empty() {
-                table.set(COMPLETE_KEY, Some(&[]));
+                table.set(complete_key, Some(&[]));
             }
             totals.is_dirty = true;
         }

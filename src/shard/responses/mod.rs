@@ -2,6 +2,7 @@
 //!
 //! Start at [`ResponseStore`], which applies the ledger's changes to a `table::Table`. `read` serves queries,
 //! `index` finds a user's records, `transfer` copies the store with a snapshot, and `integrity` verifies the files.
+//! `changes` serves the feed of changes from its own index and the `tombstones`, and `entry` has the keys of both.
 //!
 //! The store has no journal, because the Raft log already is one:
 //!
@@ -13,6 +14,9 @@
 mod table;
 mod store;
 mod index;
+mod entry;
+mod tombstones;
+mod changes;
 mod integrity;
 mod read;
 mod transfer;

@@ -15,7 +15,7 @@ use crate::ledger::responses::{Response, ResponseKey, ResponseRecord};
 /// The number of records that one query scans.
 const SCANNED_MAX: usize = 16_384;
 /// A reply ends at about this size, well below the limit for a message between nodes.
-const REPLY_BYTES: usize = 512 * 1024;
+pub(super) const REPLY_BYTES: usize = 512 * 1024;
 /// A summary checks its size after every batch of this many records.
 const BATCH_LEN: usize = 64;
 
@@ -45,6 +45,12 @@ impl ResponseStore {
                 self.tally(&spec, after.as_ref())
             }
             ResponseQuery::Rows(query) => self.rows(query),
+            ResponseQuery::Changes { after, limit } => self.changes(*after, *limit).map(ResponseReply::Changes),
+            ResponseQuery::Deletions { after, limit } => self.deletions(*after, *limit).map(ResponseReply::Deletions),
+            ResponseQuery::FeedKeys(deliveries) => {
+                let keys = deliveries.iter().map(|delivery| self.feed_key(delivery));
+                Ok(ResponseReply::FeedKeys(keys.collect::<io::Result<_>>()?))
+            }
         }
     }
 
@@ -153,11 +159,13 @@ impl ResponseStore {
     ) -> impl Iterator<Item = io::Result<(Response, usize)>> + use<'a> {
         self.scan(prefix, after.map(ResponseKey::to_bytes).as_deref()).map(|pair| {
             let (key, value) = pair?;
-            let response =
-                Response { key: ResponseKey::from_bytes(&key).ok_or_else(|| damaged("a key cannot be decoded"))?, record: decode(&value)? };
-            Ok((response, key.len() + value.len()))
+            Ok((decode_response(&key, &value)?, key.len() + value.len()))
         })
     }
+}
+
+pub(super) fn decode_response(key: &[u8], value: &[u8]) -> io::Result<Response> {
+    Ok(Response { key: ResponseKey::from_bytes(key).ok_or_else(|| damaged("a key cannot be decoded"))?, record: decode(value)? })
 }
 
 fn page(

@@ -5,27 +5,35 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, RwLock};
 
+use lsm_tree::Slice;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-use super::index::{INDEX, Index};
+use super::changes::CHANGES_COMPLETE_KEY;
+use super::index::{INDEX, Index, USERS_COMPLETE_KEY};
 use super::integrity::{self, Damage};
 use super::table::{Pair, Table};
+use super::tombstones::{FeedState, Stamp, TOMBSTONES, TOMBSTONES_MAX};
 use crate::ledger::Ledger;
 use crate::ledger::model::ids::UserId;
+use crate::ledger::model::time::LedgerTime;
 use crate::ledger::responses::{Cause, Response, ResponseChange, ResponseRecord};
 use crate::shard::error::is_damage;
 use crate::shard::files;
-use crate::shard::state::ledger_cell::LedgerCell;
+use crate::shard::state::ledger_cell::{LedgerCell, NumberedChange};
 
 /// The key of the [`Totals`]. It sorts after all responses, whose keys start with a small campaign number.
 const TOTALS_KEY: &[u8] = b"\xfftotals-1";
+/// The key of the [`FeedState`]. A store that an old release wrote has none.
+const FEED_KEY: &[u8] = b"\xfffeed-3";
 /// The size of unflushed writes at which the background task flushes, and (below) at which the writer must do so.
 const FLUSH_BYTES: u64 = 2 * 1024 * 1024;
 const UNFLUSHED_BYTES_MAX: u64 = 4 * FLUSH_BYTES;
 /// The number of records that a background removal deletes before it lets other writes through.
 const REMOVALS_AT_A_TIME: usize = 512;
+/// The number of batches that one pass of background work removes, and that it adds to each index.
+const BATCHES_PER_PASS: usize = 64;
 
 /// One replica's responses.
 pub struct ResponseStore {
@@ -66,6 +74,10 @@ pub(super) struct Totals {
     pub is_dirty: bool,
     #[serde(skip)]
     pub index: Index,
+    #[serde(skip)]
+    pub change_index: Index,
+    #[serde(skip)]
+    pub feed: FeedState,
 }
 
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -97,7 +109,11 @@ impl ResponseStore {
         if store.folder.as_deref().is_some_and(Path::exists)
             && let Some(totals) = store.table_for_writing()?.get(TOTALS_KEY)?
         {
-            *store.totals() = Totals { index: Index::load(store.table_for_writing()?)?, ..decode(&totals)? };
+            let table = store.table_for_writing()?;
+            let index = Index::load(table, USERS_COMPLETE_KEY)?;
+            let change_index = Index::load(table, CHANGES_COMPLETE_KEY)?;
+            let feed: Option<FeedState> = table.get(FEED_KEY)?.map(|feed| decode(&feed)).transpose()?;
+            *store.totals() = Totals { index, change_index, feed: feed.unwrap_or_default(), ..decode(&totals)? };
         }
         let found = store.totals().sequence;
         if found < needed {
@@ -123,9 +139,13 @@ impl ResponseStore {
     pub(crate) fn catch_up(&self) -> io::Result<()> {
         let mut totals = self.totals();
         self.check()?;
-        for (sequence, change) in self.ledger.take_response_changes() {
+        for NumberedChange { sequence, change, at, version } in self.ledger.take_response_changes() {
             if sequence > totals.sequence {
-                self.apply(&mut totals, change).inspect_err(|error| self.fail(error))?;
+                let stamp = version.tracks_response_changes().then_some(Stamp { sequence, at });
+                if stamp.is_some() {
+                    self.start_feed(&mut totals);
+                }
+                self.apply(&mut totals, change, stamp).inspect_err(|error| self.fail(error))?;
                 (totals.sequence, totals.is_dirty) = (sequence, true);
             }
         }
@@ -188,61 +208,81 @@ impl ResponseStore {
         self.skip_damage(verified)
     }
 
-    fn apply(&self, totals: &mut Totals, change: ResponseChange) -> io::Result<()> {
+    /// Applies a change. It numbers every record that it writes, even if nothing else differs. A replay on a newer copy
+    /// cannot tell which changes had an effect, and must still reach the same numbers.
+    fn apply(&self, totals: &mut Totals, change: ResponseChange, stamp: Option<Stamp>) -> io::Result<()> {
         match change {
-            ResponseChange::Put(response, cause) => self.put(totals, response, cause),
-            ResponseChange::Import(import) => import.responses().try_for_each(|(response, cause)| self.put(totals, response, cause)),
+            ResponseChange::Put(response, cause) => self.put(totals, response, cause, stamp),
+            ResponseChange::Import(import) => import.responses().try_for_each(|(response, cause)| self.put(totals, response, cause, stamp)),
             ResponseChange::Remove(key) => {
                 let key = key.to_bytes();
-                let stored = self.skip_damage(self.table_for_writing()?.get(&key))?;
-                self.replace(totals, &key, stored.as_deref(), None)
+                let Some(stored) = self.skip_damage(self.table_for_writing()?.get(&key))? else { return Ok(()) };
+                self.remove(totals, &key, &stored, stamp)
             }
             ResponseChange::Delete(key, cutoff) => {
                 let key = key.to_bytes();
                 let Some(stored) = self.skip_damage(self.table_for_writing()?.get(&key))? else { return Ok(()) };
                 let at = decode::<ResponseRecord>(&stored)?.at;
-                if cutoff.is_none_or(|cutoff| at < cutoff) { self.replace(totals, &key, Some(&stored), None) } else { Ok(()) }
+                if cutoff.is_none_or(|cutoff| at < cutoff) { self.remove(totals, &key, &stored, stamp) } else { Ok(()) }
             }
             ResponseChange::MarkDuplicate(key, at) => {
                 let key = key.to_bytes();
                 let Some(stored) = self.skip_damage(self.table_for_writing()?.get(&key))? else { return Ok(()) };
-                self.replace(totals, &key, Some(&stored), Some(&encode(&decode::<ResponseRecord>(&stored)?.as_duplicate(at))))
+                let mut record = decode::<ResponseRecord>(&stored)?.as_duplicate(at);
+                // In a replay, the record may come from a later change.
+                record.sequence = record.sequence.max(stamp.map_or(0, |stamp| stamp.sequence));
+                self.replace(totals, &key, Some(&stored), Some(&encode(&record)))
             }
-            ResponseChange::EraseUser(user) => self.erase(totals, &user),
-            ResponseChange::DropCampaign(campaign) => {
-                totals.campaigns.entry(campaign).and_modify(|campaign| campaign.is_dropped = true);
+            ResponseChange::EraseUser(user) => self.erase(totals, &user, stamp),
+            ResponseChange::DropCampaign(number) => {
+                if let Some(campaign) = totals.campaigns.get_mut(&number) {
+                    campaign.is_dropped = true;
+                    totals.feed.dropped.extend(stamp.map(|stamp| (number, stamp)));
+                }
                 Ok(())
             }
         }
     }
 
-    fn put(&self, totals: &mut Totals, Response { key, record }: Response, cause: Cause) -> io::Result<()> {
+    fn put(&self, totals: &mut Totals, Response { key, mut record }: Response, cause: Cause, stamp: Option<Stamp>) -> io::Result<()> {
         let key = key.to_bytes();
         let stored = self.skip_damage(self.table_for_writing()?.get(&key))?;
-        let record = match &stored {
-            Some(stored) => record.after(decode(stored)?, cause),
-            None => record,
-        };
+        if let Some(stored) = &stored {
+            // A record without data is not a response.
+            if record.data.is_none() {
+                self.record_deletion(totals, &key, stored, stamp)?;
+            }
+            record = record.after(decode(stored)?, cause);
+        }
+        record.sequence = stamp.map_or(0, |stamp| stamp.sequence);
         self.replace(totals, &key, stored.as_deref(), Some(&encode(&record)))
     }
 
-    fn erase(&self, totals: &mut Totals, user: &UserId) -> io::Result<()> {
-        self.records_of(totals, user)?.iter().try_for_each(|(key, value)| self.replace(totals, key, Some(value), None))
+    fn erase(&self, totals: &mut Totals, user: &UserId, stamp: Option<Stamp>) -> io::Result<()> {
+        self.records_of(totals, user)?.iter().try_for_each(|(key, value)| self.remove(totals, key, value, stamp))
     }
 
-    /// Changes the value of a key from `old` to `new`, where `None` means absent, and updates the totals.
+    /// Removes a record, and leaves its tombstone.
+    fn remove(&self, totals: &mut Totals, key: &[u8], value: &[u8], stamp: Option<Stamp>) -> io::Result<()> {
+        self.record_deletion(totals, key, value, stamp)?;
+        self.replace(totals, key, Some(value), None)
+    }
+
+    /// Changes the value of a key from `old` to `new`, where `None` means absent, and updates the totals and indexes.
     pub(super) fn replace(&self, totals: &mut Totals, key: &[u8], old: Option<&[u8]>, new: Option<&[u8]>) -> io::Result<()> {
         if old == new {
             return Ok(());
         }
         let number = campaign_of(key)?;
+        let (old_sequence, new_sequence) = (response_sequence(old)?, response_sequence(new)?);
+        let (old_share, new_share) = (share_of(key, old, old_sequence.is_some()), share_of(key, new, new_sequence.is_some()));
         let campaign = totals.campaigns.entry(number).or_default();
-        let (old_share, new_share) = (share_of(key, old)?, share_of(key, new)?);
         campaign.bytes = campaign.bytes + new_share.bytes - old_share.bytes;
         campaign.responses = campaign.responses + new_share.responses - old_share.responses;
         campaign.digest ^= old_share.digest ^ new_share.digest;
         if campaign.bytes == 0 {
             totals.campaigns.remove(&number);
+            totals.feed.dropped.remove(&number);
         }
         totals.removed += u64::from(new.is_none());
         totals.is_dirty = true;
@@ -253,7 +293,13 @@ impl ResponseStore {
             (_, None) => Index::remove(table, key),
             (Some(_), Some(_)) => {}
         }
-        if table.unsealed_bytes() > UNFLUSHED_BYTES_MAX {
+        totals.feed.move_entry(table, key, old_sequence, new_sequence);
+        self.flush_if_full(totals)
+    }
+
+    /// Flushes the table if the background task has not kept up with the writes.
+    pub(super) fn flush_if_full(&self, totals: &mut Totals) -> io::Result<()> {
+        if self.table_for_writing()?.unsealed_bytes() > UNFLUSHED_BYTES_MAX {
             self.seal(totals)?;
             self.change_files(Table::flush)?;
         }
@@ -271,21 +317,30 @@ impl ResponseStore {
         if totals.is_dirty {
             let table = self.table_for_writing()?;
             table.set(TOTALS_KEY, Some(&encode(totals)));
+            table.set(FEED_KEY, Some(&encode(&totals.feed)));
             table.seal();
             totals.is_dirty = false;
         }
         Ok(())
     }
 
-    /// Does a limited amount of background work: removes dropped campaigns, indexes, flushes and compacts.
-    pub fn tidy(&self) -> io::Result<()> {
+    /// Does a limited amount of background work: removes dropped campaigns and old tombstones, indexes, flushes and
+    /// compacts.
+    pub fn tidy(&self, now: LedgerTime) -> io::Result<()> {
         if self.table.get().is_some_and(|table| table.unsealed_bytes() > FLUSH_BYTES) {
             self.flush()?;
         }
-        let intact = self.check().and_then(|()| self.check_intact());
-        self.skip_damage(
-            intact.and_then(|()| self.remove_dropped()).and_then(|()| self.build_index()).and_then(|()| self.change_files(Table::compact)),
-        )
+        self.skip_damage(self.tidy_intact(now))
+    }
+
+    fn tidy_intact(&self, now: LedgerTime) -> io::Result<()> {
+        self.check()?;
+        self.check_intact()?;
+        self.remove_dropped(BATCHES_PER_PASS)?;
+        self.free_tombstones(now, TOMBSTONES_MAX)?;
+        self.build_user_index(BATCHES_PER_PASS)?;
+        self.build_change_index(BATCHES_PER_PASS)?;
+        self.change_files(Table::compact)
     }
 
     /// Returns whether a write was ever attempted. If not, [`ResponseStore::tidy`] has nothing to do.
@@ -293,19 +348,20 @@ impl ResponseStore {
         self.table.get().is_some() || self.failure.get().is_some()
     }
 
-    fn remove_dropped(&self) -> io::Result<()> {
-        const BATCHES_MAX: usize = 64;
+    /// Removes a limited number of the records of a dropped campaign.
+    pub(super) fn remove_dropped(&self, batch_count: usize) -> io::Result<()> {
         let dropped = self.totals().campaigns.iter().find(|(_, campaign)| campaign.is_dropped).map(|(number, _)| *number);
         let Some(campaign) = dropped else { return Ok(()) };
         let prefix = campaign.to_be_bytes();
         // Scan without the lock, because skipping the records that were already removed can take long.
         let mut pairs = self.scan(&prefix, None);
-        for _ in 0..BATCHES_MAX {
+        for _ in 0..batch_count {
             let batch = pairs.by_ref().take(REMOVALS_AT_A_TIME).collect::<io::Result<Vec<Pair>>>()?;
             let mut totals = self.totals();
             for (key, _) in &batch {
-                let stored = self.table_for_writing()?.get(key)?;
-                self.replace(&mut totals, key, stored.as_deref(), None)?;
+                if let Some(stored) = self.get(key)? {
+                    self.remove(&mut totals, key, &stored, None)?;
+                }
             }
             if batch.len() < REMOVALS_AT_A_TIME {
                 break;
@@ -362,18 +418,25 @@ impl ResponseStore {
 
     /// Iterates over the records whose keys start with `prefix` and sort after `after`.
     pub(super) fn scan<'a>(&'a self, prefix: &'a [u8], after: Option<&[u8]>) -> impl Iterator<Item = io::Result<Pair>> + use<'a> {
-        let pairs = self.table.get().map(|table| table.scan(prefix, after));
-        pairs.into_iter().flatten().take_while(is_record)
+        self.scan_table(prefix, after).take_while(is_record)
     }
 
-    /// Iterates over the records as they are now.
-    pub(super) fn freeze(&self) -> io::Result<impl Iterator<Item = io::Result<Pair>> + Send + use<>> {
-        let mut totals = self.totals();
+    /// Like [`ResponseStore::scan`], for pairs of any kind.
+    pub(super) fn scan_table<'a>(&'a self, prefix: &'a [u8], after: Option<&[u8]>) -> impl Iterator<Item = io::Result<Pair>> + use<'a> {
+        self.table.get().map(|table| table.scan(prefix, after)).into_iter().flatten()
+    }
+
+    pub(super) fn get(&self, key: &[u8]) -> io::Result<Option<Slice>> {
+        self.table.get().map_or(Ok(None), |table| table.get(key))
+    }
+
+    /// Iterates over the records and tombstones as they are now.
+    pub(super) fn freeze(&self, totals: &mut Totals) -> io::Result<impl Iterator<Item = io::Result<Pair>> + Send + use<>> {
         let pairs = self.table_for_writing()?.freeze();
         // The totals are the write that the table needs to seal.
         totals.is_dirty = true;
-        self.seal(&mut totals)?;
-        Ok(pairs.take_while(is_record))
+        self.seal(totals)?;
+        Ok(pairs.take_while(is_copied))
     }
 
     pub(super) fn totals(&self) -> MutexGuard<'_, Totals> {
@@ -381,21 +444,32 @@ impl ResponseStore {
     }
 }
 
-/// Returns `false` for the index and the totals, which sort after all records.
+/// Returns `false` for the tombstones, the indexes and the totals, which sort after all records.
 fn is_record(pair: &io::Result<Pair>) -> bool {
+    !matches!(pair, Ok((key, _)) if key.first() >= TOMBSTONES.first())
+}
+
+/// Returns `false` for the indexes and the totals, which each replica derives.
+pub(super) fn is_copied(pair: &io::Result<Pair>) -> bool {
     !matches!(pair, Ok((key, _)) if key.first() >= Some(&INDEX))
 }
 
+/// Returns the number of a record's last change, or `None` if the record is absent or is not a response.
+pub(super) fn response_sequence(value: Option<&[u8]>) -> io::Result<Option<u64>> {
+    let Some(value) = value else { return Ok(None) };
+    let record: ResponseRecord = decode(value)?;
+    Ok(record.data.is_some().then_some(record.sequence))
+}
+
 /// Returns one record's contribution to its campaign's totals.
-fn share_of(key: &[u8], value: Option<&[u8]>) -> io::Result<CampaignTotals> {
-    let Some(value) = value else { return Ok(CampaignTotals::default()) };
-    let responses = u64::from(decode::<ResponseRecord>(value)?.data.is_some());
-    Ok(CampaignTotals {
+fn share_of(key: &[u8], value: Option<&[u8]>, is_response: bool) -> CampaignTotals {
+    let Some(value) = value else { return CampaignTotals::default() };
+    CampaignTotals {
         bytes: (key.len() + value.len()) as u64,
-        responses,
+        responses: u64::from(is_response),
         digest: xxh3_64_with_seed(value, xxh3_64(key)),
         is_dropped: false,
-    })
+    }
 }
 
 pub(super) fn campaign_of(key: &[u8]) -> io::Result<u64> {

@@ -1,5 +1,7 @@
 //! A response store stays in step with its ledger through crashes and copies.
 
+mod changes;
+
 use std::io::Read as _;
 use std::path::Path;
 use std::sync::Arc;
@@ -48,8 +50,12 @@ impl Replica {
     }
 
     fn with_survey(folder: Option<&Path>) -> Replica {
+        Replica::with_rules(folder, Version::NEWEST)
+    }
+
+    fn with_rules(folder: Option<&Path>, version: Version) -> Replica {
         let mut replica = Replica::open(Ledger::default(), folder).unwrap();
-        replica.apply(Command::take_over(Settings { version: Version::NEWEST, ..Settings::default() }));
+        replica.apply(Command::take_over(Settings { version, ..Settings::default() }));
         let engagement = Engagement {
             steps: 2,
             settle_on: SettleOn::Completed,
@@ -206,7 +212,7 @@ fn dropped_campaign_is_removed_in_the_background() {
     replica.answer("ann", "1");
     replica.apply(Command::DropCampaign { id: survey(), number: 1 });
     assert_eq!((replica.digest(), replica.answers().len()), (0, 1));
-    replica.store.tidy().unwrap();
+    replica.store.tidy(LedgerTime(1_000)).unwrap();
     assert_eq!(replica.answers().len(), 0);
 }
 
@@ -229,7 +235,7 @@ fn frozen_section_ignores_later_changes() {
 fn index_finds_records_from_before_and_after_it_was_built() {
     let mut replica = Replica::with_survey(None);
     ["ann", "anna"].iter().for_each(|name| replica.answer(name, "1"));
-    replica.store.tidy().unwrap();
+    replica.store.tidy(LedgerTime(1_000)).unwrap();
     assert!(matches!(replica.store.totals().index, super::index::Index::Complete));
     replica.answer("bob", "2");
     ["ann", "bob"].iter().for_each(|name| drop(replica.apply(Command::Forget { user: user(name) })));

@@ -48,7 +48,14 @@ impl Shards {
 
     async fn query_store(&self, shard: ShardId, query: &ResponseQuery) -> Result<ResponseReply, ReadError> {
         let (group, query, started) = (self.served(shard)?, query.clone(), clock::monotonic());
-        let is_scan = !matches!(query, ResponseQuery::Usage | ResponseQuery::UnarchivedUsage | ResponseQuery::User { .. });
+        let is_scan = !matches!(
+            query,
+            ResponseQuery::Usage
+                | ResponseQuery::UnarchivedUsage
+                | ResponseQuery::User { .. }
+                | ResponseQuery::Deletions { .. }
+                | ResponseQuery::FeedKeys(_)
+        );
         let reading = async {
             confirm_ownership(&group).await?;
             let turn = if is_scan { Some(self.scans.acquire().await.map_err(|_| ReadError)?) } else { None };

@@ -6,8 +6,10 @@ use std::time::Duration;
 
 use tracing::{error, warn};
 
+use crate::ledger::model::time::LedgerTime;
 use crate::shard::files::blocking;
 use crate::shard::group::groups::Groups;
+use crate::util::clock;
 
 const TIDY_INTERVAL: Duration = Duration::from_secs(1);
 const SPILL_INTERVAL: Duration = Duration::from_secs(2);
@@ -19,7 +21,7 @@ pub(crate) async fn tidy_all(groups: Weak<Groups>) {
         let Some(groups) = groups.upgrade() else { return };
         for group in groups.iter().filter(|group| group.responses.is_used()) {
             let store = group.responses.clone();
-            if let Err(error) = blocking(move || store.tidy()).await
+            if let Err(error) = blocking(move || store.tidy(LedgerTime(clock::cluster_ms()))).await
                 && error.kind() != io::ErrorKind::Interrupted
             {
                 error!(shard = group.shard().0, %error, "cannot write the response store; this node must stop; hint: check the free space in data_dir");

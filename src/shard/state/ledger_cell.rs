@@ -45,13 +45,21 @@ pub struct LedgerCell {
     /// Outcomes of the commands that this process proposed, by [`OutcomeKind`]. Shared by all shards.
     outcome_counters: [Counter; OutcomeKind::ALL.len()],
     /// Numbered changes that the response store has not taken yet. The state machine drains them after a few entries.
-    response_changes: Mutex<Vec<(u64, ResponseChange)>>,
+    response_changes: Mutex<Vec<NumberedChange>>,
     /// Whether a user was erased since the last call to [`LedgerCell::take_erasure`].
     has_erased: AtomicBool,
     /// The revocations that the node has not stored yet.
     revocations: Mutex<Vec<Revocation>>,
     /// `None` keeps all outcomes on the heap.
     outcome_files: Option<Arc<OutcomeFiles>>,
+}
+
+/// A change for the response store, with the time and the rules under which the ledger emitted it.
+pub(crate) struct NumberedChange {
+    pub sequence: u64,
+    pub change: ResponseChange,
+    pub at: LedgerTime,
+    pub version: Version,
 }
 
 /// Shared by all shards, which tend to evict at the same time.
@@ -124,8 +132,8 @@ impl LedgerCell {
         has_erased || !self.response_changes().is_empty() || !self.revocations().is_empty() || self.is_spill_overdue()
     }
 
-    /// Returns the response changes since the last call, each with its number.
-    pub(crate) fn take_response_changes(&self) -> Vec<(u64, ResponseChange)> {
+    /// Returns the response changes since the last call.
+    pub(crate) fn take_response_changes(&self) -> Vec<NumberedChange> {
         mem::take(&mut self.response_changes())
     }
 
@@ -143,7 +151,7 @@ impl LedgerCell {
         self.revocations.lock().expect("lock poisoned")
     }
 
-    fn response_changes(&self) -> MutexGuard<'_, Vec<(u64, ResponseChange)>> {
+    fn response_changes(&self) -> MutexGuard<'_, Vec<NumberedChange>> {
         self.response_changes.lock().expect("lock poisoned")
     }
 
@@ -154,7 +162,9 @@ impl LedgerCell {
         let StorageEffects { responses, has_erased, revocations, evicted_outcomes, reduced_outcomes, evicted_late_records } =
             ledger.take_storage_effects();
         if !responses.is_empty() {
-            self.response_changes().extend((first_sequence..).zip(responses));
+            let version = ledger.settings().version;
+            let numbered = (first_sequence..).zip(responses);
+            self.response_changes().extend(numbered.map(|(sequence, change)| NumberedChange { sequence, change, at: applied.at, version }));
         }
         if !revocations.is_empty() {
             self.revocations().extend(revocations);

@@ -201,6 +201,7 @@ mod tests {
             is_superseded: false,
             is_late: false,
             variant: None,
+            sequence: 0,
         };
         let row = r#"'-5,w1,completed,2,,10,20,-5,,,,'=pro,"{""delta"":-5}","{""plan"":""=pro""}""#;
         assert_eq!(table::encode([columns.row(&Response { key, record })]), format!("{row}\r\n"));

@@ -32,6 +32,7 @@ fn response(at: u64, data: &Value) -> Response {
         is_superseded: false,
         is_late: false,
         variant: None,
+        sequence: 0,
     };
     Response { key: ResponseKey { campaign: 1, user: UserId::checked("ann"), window: WindowId(at.0) }, record }
 }
