@@ -242,6 +242,11 @@ impl Api {
         let given = [("after", query.after.as_deref()), ("limit", limit.as_deref()), ("wait", query.wait.as_deref())];
         let request = self.request(Method::GET, &address::with_query("/v1/outcomes", &given));
         let response = self.send(request.header(ACCEPT, "application/x-ndjson")).await?;
+        self.parsed_lines(response).await
+    }
+
+    /// Parses a response's body as NDJSON.
+    pub(super) async fn parsed_lines<T: DeserializeOwned>(&self, response: Response) -> Result<Vec<T>, ApiError> {
         let status = response.status();
         let text = response.text().await.map_err(|error| self.no_response(&error))?;
         text.lines().filter(|line| !line.trim().is_empty()).map(|line| parse(status, line.as_bytes())).collect()

@@ -29,6 +29,7 @@ pub mod publish;
 pub mod campaign;
 pub mod revisions;
 pub mod results;
+mod response_changes;
 pub mod experiment;
 pub mod targeting;
 pub mod audiences;
@@ -77,6 +78,7 @@ pub use outbox::{Outbox, OutboxFull};
 pub use pieces::Pieces;
 pub use publish::{BulkItem, BulkPublished, IntoPayload, ManyItem, Publish, Published};
 pub use raw::{Answer, Verb};
+pub use response_changes::{ResponseChange, ResponseChanges};
 pub use results::{
     QuestionProgress, QuestionSummary, ResponseExport, ResponseSearch, ResponsesQuery, Summary, SummaryGroup, SummaryOptions, SummaryQuery,
     TimeRange,

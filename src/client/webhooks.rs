@@ -15,7 +15,7 @@ pub struct WebhookSettings {
     /// `slack` or `teams`. `None` sends signed JSON.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub format: Option<String>,
-    /// Empty means all, or responses for Slack and Teams.
+    /// Empty means all, or responses for Slack and Teams. Deleted responses are sent only with `response_deleted`.
     pub outcomes: Vec<String>,
     /// How long an unfinished response must be idle before it is posted, such as `10m`. Only for Slack and Teams
     /// without `outcomes`.

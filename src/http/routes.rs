@@ -15,7 +15,7 @@ use crate::protocol::code::Code;
 use super::admin::{backup, cluster, formats, metrics, replicas, shed};
 use super::api::{
     audiences, audit as audit_log, batch, bulk, campaigns, connections, events, key, lists, merge, outcomes, picker, publish, readers,
-    sample_token, settings, targeting, topics, user_export, user_search, users, webhooks,
+    response_changes, sample_token, settings, targeting, topics, user_export, user_search, users, webhooks,
 };
 use super::middleware::audit::{self, Action, AuditRule, Target};
 use super::middleware::auth::Grant;
@@ -66,7 +66,7 @@ const LINKS_ROUTE: &str = "/v1/campaigns/{id}/links";
 const CAMPAIGN_PUT_ROUTE: (Method, &str) = (Method::PUT, "/v1/campaigns/{id}");
 
 /// The routes that the audit log records. A handler can replace the action with [`audit::set_action`].
-const AUDITED_ROUTES: [(Method, &str, Action, Target); 29] = [
+const AUDITED_ROUTES: [(Method, &str, Action, Target); 30] = [
     (Method::POST, "/v1/sso/sign-out", Action::Always("sso.sign_out"), Target::SetByHandler),
     (Method::PUT, "/v1/settings", Action::Always("settings.update"), Target::SetByHandler),
     (Method::PUT, "/v1/topics", Action::Always("topics.update"), Target::SetByHandler),
@@ -86,6 +86,7 @@ const AUDITED_ROUTES: [(Method, &str, Action, Target); 29] = [
     (Method::GET, "/v1/campaigns/{id}/assignments", Action::Always("campaign.export"), Target::Path),
     (Method::GET, "/v1/campaigns/{id}/responses", Action::UnlessLimited("campaign.export"), Target::Path),
     (Method::DELETE, "/v1/campaigns/{id}/responses/{user}", Action::Always("response.delete"), Target::Path),
+    (Method::GET, "/v1/responses/changes", Action::SetByHandler, Target::SetByHandler),
     (Method::POST, "/v1/outcomes/readers/{name}", Action::SetByHandler, Target::Path),
     (Method::DELETE, "/v1/outcomes/readers/{name}", Action::Always("reader.delete"), Target::Path),
     (Method::PUT, "/v1/webhooks/{name}", Action::Always("webhook.put"), Target::Path),
@@ -337,6 +338,12 @@ pub static ROUTES: &[ApiRoute] = &[
         method: Method::DELETE,
         access: EDITORS,
         handler: || web::delete().to(campaigns::delete_response::delete),
+    },
+    ApiRoute {
+        path: "/v1/responses/changes",
+        method: Method::GET,
+        access: READERS,
+        handler: || web::get().to(response_changes::list).wrap(Compress::default()),
     },
     ApiRoute {
         path: "/v1/outcomes",

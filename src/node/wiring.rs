@@ -247,7 +247,7 @@ pub(super) fn hooks(secrets: &[Secret], clustered: &Clustered, post: Arc<dyn Pos
         owners: clustered.directory.clone(),
         post,
         sealer: Sealer::new(secrets),
-        line: outcomes::json_line,
+        line: outcomes::webhook_line,
     })
 }
 

@@ -133,7 +133,7 @@ impl Code {
             Code::TooMany => meaning("too_many", "The limit for this resource has been reached", 409),
             Code::CampaignEnded => meaning("campaign_ended", "The campaign has ended", 409),
             Code::InUse => meaning("in_use", "Another campaign depends on this one", 409),
-            Code::CursorExpired => meaning("cursor_expired", "Outcomes after this cursor are no longer retained", 410),
+            Code::CursorExpired => meaning("cursor_expired", "The entries after this cursor are no longer retained", 410),
             Code::Archived => meaning("archived", "The campaign was archived or deleted", 410),
             Code::PreconditionFailed => meaning("precondition_failed", "The resource is not in the expected state", 412),
             Code::TooLarge => meaning("too_large", "The request is too large", 413).closes(4413),

@@ -77,6 +77,7 @@ const GOOD = {
   "GET /v1/campaigns/{id}/summary": {},
   "GET /v1/campaigns/{id}/experiment": {},
   "GET /v1/campaigns/{id}/assignments": {},
+  "GET /v1/responses/changes": {},
   "GET /v1/outcomes": {},
   "GET /v1/outcomes/readers": {},
   "POST /v1/outcomes/readers/{name}": { body: { cursor: "0-1.AQ" } },
@@ -440,6 +441,23 @@ test("the feed of outcomes, as lines and as events, is as described, and so is a
   routes.judge("GET /v1/outcomes", { status: answer.status, headers: answer.headers, body: whole });
 });
 
+test("the feed of changed responses matches its description", async (t) => {
+  const own = await startNode({ settings: { "cluster.shards": "1" } });
+  t.after(() => own.remove());
+  const changes = "GET /v1/responses/changes";
+  await askOf(own, "PUT /v1/campaigns/{id}", { id: "nps", body: { engagement: { payload: 1 }, audience: "listed" } }, 201);
+  const published = await askOf(own, "POST /v1/users/{user}/engagements", { user: "ann", body: { id: "nps", payload: 1, steps: 2 } }, 201);
+  const messages = [{ type: "ack", id: "nps", window: published.body.window, step: 2, data: { nps: 9 } }];
+  await askOf(own, "POST /v1/messages", { key: null, body: { token: token("ann"), device: "d1", messages } }, 200);
+  const first = await askOf(own, changes, {}, 200);
+  assert.match(first.body, /"change":"put"/);
+  await askOf(own, "DELETE /v1/users/{user}", { user: "ann" }, 204);
+  const query = `?after=${first.headers.get("engage-cursor")}`;
+  assert.match((await askOf(own, changes, { query }, 200)).body, /"change":"delete"/);
+  await ask(changes, { query }, 410);
+  await ask(changes, { query: "?after=x" }, 400);
+});
+
 test("what clients are answered is as described", async () => {
   const clients = { "POST /v1/stream": { type: "hello", device: "d1" }, "POST /v1/messages": { device: "d1", messages: [{ type: "ping" }] } };
   for (const [route, body] of Object.entries(clients)) {
@@ -563,7 +581,7 @@ test("links, visitors and the survey page match their descriptions", async (t) =
 test("without a key, and with one of another role, every route refuses as described", async () => {
   for (const [route, good] of Object.entries(GOOD)) {
     await ask(route, { ...good, key: null }, 401);
-    const isForReaders = ["GET /v1/events", "POST /v1/audiences/users", "POST /v1/audiences/lookup", "GET /v1/users", "GET /v1/attributes", "GET /v1/connections"].includes(route) || route.includes("outcomes") || /\/(answers|responses|summary|experiment|assignments)$/.test(route);
+    const isForReaders = ["GET /v1/events", "POST /v1/audiences/users", "POST /v1/audiences/lookup", "GET /v1/users", "GET /v1/attributes", "GET /v1/connections"].includes(route) || route.includes("outcomes") || /\/(answers|responses|summary|experiment|assignments|changes)$/.test(route);
     const isForBoth = ["GET /v1/users/{user}", "GET /v1/users/{user}/engagements", "GET /v1/users/{user}/engagements/{id}", "GET /v1/users/{user}/attributes", "GET /v1/users/{user}/campaigns", "GET /v1/campaigns", "GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions", "GET /v1/campaigns/{id}/applied", "GET /v1/key", "GET /v1/topics"].includes(route);
     if (!isForBoth && route !== "POST /v1/audiences/estimate") await ask(route, { ...good, key: isForReaders ? PUBLISH_KEY : READ_KEY }, 403);
   }

@@ -2,6 +2,7 @@
 //! nodes upgrade and roll back. See `tests/released/README.md`.
 
 mod matching;
+mod response_changes;
 mod samples;
 mod recording;
 mod binary;

@@ -64,6 +64,7 @@ const ROUTE_ROLES: &[(&str, &str, &[&str])] = &[
     ("get", "/v1/campaigns/{id}/summary", &["read"]),
     ("get", "/v1/campaigns/{id}/experiment", &["read"]),
     ("get", "/v1/campaigns/{id}/assignments", &["read"]),
+    ("get", "/v1/responses/changes", &["read"]),
     ("get", "/v1/outcomes", &["read"]),
     ("get", "/v1/outcomes/readers", &["read"]),
     ("post", "/v1/outcomes/readers/{name}", &["read"]),

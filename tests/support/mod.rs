@@ -10,6 +10,7 @@ pub mod faketime;
 pub mod hello;
 pub mod markers;
 pub mod member;
+pub mod mirror;
 pub mod network;
 pub mod node;
 pub mod ports;

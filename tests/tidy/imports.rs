@@ -35,6 +35,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("edge", "session services/merges services/tracking ledger protocol interfaces telemetry util/clock util/rng runtime"),
     ("services", ""),
     ("services/outcome_feed", "ledger interfaces protocol"),
+    ("services/response_feed", "ledger interfaces"),
     (
         "services/webhooks",
         "services/outcome_feed ledger interfaces protocol config runtime telemetry util/clock util/rng util/backoff util/outbound",
@@ -50,7 +51,7 @@ const ALLOWED: &[(&str, &str)] = &[
         "http",
         "services/campaigns services/merges services/tracking services/outcome_feed services/webhooks edge session protocol \
          services/audiences interfaces ledger config telemetry telemetry/traces util/blocking util/bundles util/clock util/export util/rng \
-         services/notes runtime util/json_text util/plural lists",
+         services/notes services/response_feed runtime util/json_text util/plural lists",
     ),
     (
         "node",

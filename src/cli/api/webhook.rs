@@ -47,7 +47,7 @@ struct Put {
     /// Send only this campaign's outcomes; can be repeated
     #[arg(long = "campaign", value_name = "ID", value_parser = value_parsers::text)]
     campaigns: Vec<String>,
-    /// Send only these outcome types, separated by commas [default: all, or responses with --format]
+    /// Send only these outcome types, separated by commas; add response_deleted for deletions [default: all, or responses with --format]
     #[arg(long, value_name = "TYPES", value_delimiter = ',')]
     outcomes: Vec<String>,
     /// Post an unfinished response once it has been idle for this long [default: 10m]

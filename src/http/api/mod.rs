@@ -21,6 +21,7 @@ pub(super) mod audiences;
 pub(super) mod lists;
 pub(crate) mod outcomes;
 pub(super) mod outcome_streams;
+pub(super) mod response_changes;
 pub(super) mod readers;
 pub(super) mod webhooks;
 pub(super) mod batch;

@@ -13,6 +13,7 @@ use tokio::sync::watch;
 
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind};
+use crate::ledger::responses::feed::FeedKey;
 use crate::protocol::api::cursor::Cursor;
 use crate::protocol::code::Code;
 use crate::services::outcome_feed::filter::Filter;
@@ -32,7 +33,7 @@ use crate::http::state::Api;
 /// The cursor to resume from. Sent even if the page is empty.
 pub(crate) const CURSOR_HEADER: &str = "Engage-Cursor";
 /// Set to `true` if more outcomes are available immediately.
-const MORE_HEADER: &str = "Engage-More";
+pub(super) const MORE_HEADER: &str = "Engage-More";
 const LIMIT: usize = 1_000;
 const LIMIT_MAX: u64 = 10_000;
 const WAIT_MAX: Duration = Duration::from_secs(60);
@@ -311,4 +312,19 @@ where
 #[must_use]
 pub(crate) fn json_line(cursor: &Cursor, outcome: &Outcome) -> String {
     json::line(&OutcomeLine::new(cursor.to_string(), outcome))
+}
+
+/// An outcome in a webhook's message.
+#[derive(serde::Serialize)]
+struct WebhookLine<'a> {
+    #[serde(flatten)]
+    outcome: OutcomeLine<'a>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key: Option<String>,
+}
+
+/// Like [`json_line`], with the key of the outcome's response in the feed of changes.
+#[must_use]
+pub(crate) fn webhook_line(cursor: &Cursor, outcome: &Outcome, key: Option<FeedKey>) -> String {
+    json::line(&WebhookLine { outcome: OutcomeLine::new(cursor.to_string(), outcome), key: key.map(|key| key.to_string()) })
 }

@@ -15,10 +15,11 @@ use crate::protocol::api::fields::{BodyError, Fields, new_id};
 use crate::protocol::api::mistakes;
 use crate::protocol::code::Code;
 use crate::protocol::duration;
-use crate::services::webhooks::{self, Backlog, ChatFormat, HookError, HookStatus, Hooks, Rights, WebhookSpec};
+use crate::services::webhooks::{self, Backlog, ChatFormat, HookError, HookStatus, Hooks, RESPONSE_DELETED, Rights, WebhookSpec};
 
 use super::outcomes::{cursor, unknown_outcome};
 use super::readers::to_problem;
+use super::response_changes::require_tracked_changes;
 use crate::http::middleware::auth::Caller;
 use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
@@ -66,7 +67,7 @@ pub(crate) struct WebhookBody {
     pub behind: u64,
     /// If false, `behind` is an upper limit, because the node has not tested all outcomes against the filters yet.
     pub behind_exact: bool,
-    /// Number of outcomes delivered.
+    /// Number of outcomes and deletions delivered.
     pub sent: u64,
     pub last_sent_at: Option<u64>,
     pub failing_since: Option<u64>,
@@ -212,6 +213,9 @@ pub(crate) async fn get(api: web::Data<Api>, hooks: web::Data<Hooks>, request: H
 /// The webhook receives the outcomes that occur after its creation, in the Standard Webhooks format. The signing secret
 /// is returned only by the request that creates the webhook. With `format`, it posts readable messages to Slack or Teams
 /// instead. An editor must set `format` and use a URL of that service.
+///
+/// With `response_deleted` in `outcomes`, it also receives messages of the type `deletions`, which have the `delete`
+/// lines of `GET /v1/responses/changes`. Its outcomes then have the `key` of their response.
 #[utoipa::path(
     put, path = "/v1/webhooks/{name}", tag = "webhooks", operation_id = "putWebhook",
     params(schemas::WebhookPath),
@@ -229,6 +233,9 @@ pub async fn put(
 ) -> Result<HttpResponse, Problem> {
     let name = input::webhook(&request)?;
     let spec = parse_spec(&body::read_definition(&request, payload, api.limits.bounds.body()).await?)?;
+    if spec.sends_deletions {
+        require_tracked_changes(&api).await?;
+    }
     let mut found = Vec::new();
     if let Some(condition) = &spec.condition {
         let stored = match hooks.get(&name).await {
@@ -253,14 +260,18 @@ pub(crate) const FIELDS: &[&str] = &["url", "outcomes", "campaigns", "batch", "s
 
 fn parse_spec(body: &[u8]) -> Result<WebhookSpec, BodyError> {
     let fields = Fields::read(body, FIELDS)?;
-    let what = |text: &str| OutcomeKind::ALL.iter().find(|what| what.as_str() == text).copied().ok_or_else(|| unknown_outcome(text));
     let batch = fields.integer("batch", 1..=BATCH_MAX)?.unwrap_or(BATCH);
     let format = fields.word("format", &[("slack", ChatFormat::Slack), ("teams", ChatFormat::Teams)])?;
     let secret = fields.text("secret")?.map(Secret::new);
     if format.is_some() && secret.is_some() {
         return Err(BodyError::bad("secret", "cannot be combined with `format`, because chat messages are not signed"));
     }
-    let outcomes = parse_list(&fields, "outcomes", OutcomeKind::ALL.len(), what)?;
+    let subscribed = parse_list(&fields, "outcomes", OutcomeKind::ALL.len() + 1, parse_outcome)?;
+    let sends_deletions = subscribed.contains(&None);
+    if format.is_some() && sends_deletions {
+        return Err(BodyError::bad("outcomes", format!("cannot contain `{RESPONSE_DELETED}` with `format`; hint: send signed JSON")));
+    }
+    let outcomes: Vec<OutcomeKind> = subscribed.into_iter().flatten().collect();
     let partial_after = fields.duration("partial_after", PARTIAL_AFTER_MIN..=PARTIAL_AFTER_MAX)?;
     if partial_after.is_some() && (format.is_none() || !outcomes.is_empty()) {
         return Err(BodyError::bad("partial_after", "requires `format`, and cannot be combined with `outcomes`"));
@@ -268,6 +279,7 @@ fn parse_spec(body: &[u8]) -> Result<WebhookSpec, BodyError> {
     Ok(WebhookSpec {
         url: fields.text("url")?.ok_or_else(|| BodyError::bad("url", "is required"))?.trim().to_owned(),
         outcomes,
+        sends_deletions,
         partial_after,
         campaigns: parse_list(&fields, "campaigns", CAMPAIGNS_MAX, |text| new_id(text, EngagementId::parse))?,
         batch: u16::try_from(batch).expect("BATCH_MAX fits"),
@@ -275,6 +287,12 @@ fn parse_spec(body: &[u8]) -> Result<WebhookSpec, BodyError> {
         format,
         secret,
     })
+}
+
+/// Returns `None` for [`RESPONSE_DELETED`].
+fn parse_outcome(text: &str) -> Result<Option<OutcomeKind>, String> {
+    let kind = OutcomeKind::ALL.into_iter().find(|kind| kind.as_str() == text);
+    if kind.is_some() || text == RESPONSE_DELETED { Ok(kind) } else { Err(format!("{}, {RESPONSE_DELETED}", unknown_outcome(text))) }
 }
 
 fn parse_condition(fields: &Fields<'_>) -> Result<Option<Condition>, BodyError> {

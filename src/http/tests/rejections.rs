@@ -143,6 +143,7 @@ async fn role_permissions_match_documentation() {
         "GET /v1/campaigns/{id}/answers",
         "GET /v1/campaigns/{id}/responses",
         "GET /v1/campaigns/{id}/summary",
+        "GET /v1/responses/changes",
     ];
     assert_eq!(
         may(Role::Read),

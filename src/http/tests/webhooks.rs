@@ -14,7 +14,7 @@ use tokio::time::{sleep, timeout};
 
 use super::fakes::{FakeNode, FakeUsers, node};
 use crate::config::Secret;
-use crate::http::api::outcomes::json_line;
+use crate::http::api::outcomes::webhook_line;
 use crate::interfaces::Read as _;
 use crate::interfaces::calls::{CallError, Users};
 use crate::ledger::model::engagement::{Payload, Targets};
@@ -119,7 +119,7 @@ fn hooks_with(node: &FakeNode, users: Arc<dyn Users>, secrets: &[&str]) -> (Arc<
         owners: node.members.clone(),
         post: Arc::new(ToTest(sender)),
         sealer: Sealer::new(&all(secrets)),
-        line: json_line,
+        line: webhook_line,
     });
     (hooks, Receiver(receiver))
 }
@@ -138,6 +138,7 @@ fn spec(campaigns: &[&str]) -> WebhookSpec {
     WebhookSpec {
         url: "https://crm.example/engage".to_owned(),
         outcomes: Vec::new(),
+        sends_deletions: false,
         campaigns,
         batch: 100,
         secret: None,

@@ -54,8 +54,8 @@ impl Campaigns {
         Ok(())
     }
 
-    /// Returns the responses that are stored under an ID, or none if it was not merged.
-    async fn merged_responses(&self, user: &UserId) -> Result<Vec<Response>, ReadError> {
+    /// Returns the responses to all campaigns that are stored under an ID.
+    pub(super) async fn all_responses_of(&self, user: &UserId) -> Result<Vec<Response>, ReadError> {
         let read = &self.parts.read;
         let mut found = Vec::new();
         let mut after = None;
@@ -65,9 +65,15 @@ impl Campaigns {
             found.extend(responses.into_iter().filter(|response| response.record.data.is_some()));
             after = next;
             if after.is_none() {
-                break;
+                return Ok(found);
             }
         }
+    }
+
+    /// Returns the responses that are stored under an ID, or none if it was not merged.
+    async fn merged_responses(&self, user: &UserId) -> Result<Vec<Response>, ReadError> {
+        let read = &self.parts.read;
+        let found = self.all_responses_of(user).await?;
         let Some(oldest) = found.iter().min_by_key(|response| response.key.window) else { return Ok(found) };
         let is_merged = read.merged_into(user).await?.is_some() || !self.merge_targets(&[Deletion::from(oldest)]).await?.is_empty();
         Ok(if is_merged { found } else { Vec::new() })

@@ -8,20 +8,36 @@ use crate::ledger::Command;
 use crate::ledger::campaign::Campaign;
 use crate::ledger::merge::MergeStep;
 use crate::ledger::model::ids::{SAMPLE_USER, UserId};
+use crate::ledger::responses::{Response, ResponseKey};
 
 impl Campaigns {
     /// Marks the sample user's responses as duplicates if the campaign has another response.
     pub(crate) async fn exclude_sample_responses(&self, campaign: &Campaign) -> Result<(), CampaignError> {
-        let user = UserId::parse(SAMPLE_USER).expect("the sample user's ID is valid");
-        let own = self.responses_of(campaign.number, &user, None).await?;
-        let counted: Vec<_> = own.iter().filter(|response| !response.record.is_superseded).collect();
-        if counted.is_empty() || self.storage().await?.responses_of(campaign) <= own.len() as u64 {
+        self.exclude_samples(self.responses_of(campaign.number, &sample_user(), None).await?).await
+    }
+
+    /// Like [`Campaigns::exclude_sample_responses`], for all campaigns.
+    pub(crate) async fn exclude_all_sample_responses(&self) -> Result<(), CampaignError> {
+        self.exclude_samples(self.all_responses_of(&sample_user()).await?).await
+    }
+
+    async fn exclude_samples(&self, samples: Vec<Response>) -> Result<(), CampaignError> {
+        if samples.iter().all(|sample| sample.record.is_superseded) {
             return Ok(());
         }
-        for response in counted {
-            let step = MergeStep::MarkDuplicate { campaign: campaign.number, window: response.key.window };
-            self.parts.users.call(Command::Merge { user: user.clone(), other: user.clone(), step }).await?;
+        let storage = self.storage().await?;
+        for sample in &samples {
+            let ResponseKey { campaign, window, .. } = sample.key;
+            let sample_count = samples.iter().filter(|other| other.key.campaign == campaign).count() as u64;
+            if !sample.record.is_superseded && storage.response_count(campaign) > sample_count {
+                let step = MergeStep::MarkDuplicate { campaign, window };
+                self.parts.users.call(Command::Merge { user: sample_user(), other: sample_user(), step }).await?;
+            }
         }
         Ok(())
     }
+}
+
+fn sample_user() -> UserId {
+    UserId::parse(SAMPLE_USER).expect("the sample user's ID is valid")
 }

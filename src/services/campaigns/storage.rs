@@ -91,7 +91,12 @@ impl Storage {
     /// Returns the number of responses to a campaign.
     #[must_use]
     pub(crate) fn responses_of(&self, campaign: &Campaign) -> u64 {
-        self.usage_of(campaign).map(|usage| usage.responses).sum()
+        self.response_count(campaign.number)
+    }
+
+    /// Returns the number of responses to the campaign with this number.
+    pub(super) fn response_count(&self, number: u64) -> u64 {
+        self.usage_of(number).map(|usage| usage.responses).sum()
     }
 
     /// Returns the number of users who are marked as having finished the campaign elsewhere.
@@ -102,12 +107,12 @@ impl Storage {
     /// Returns whether the store is full and the campaign collects responses.
     #[must_use]
     pub fn blocks(&self, campaign: &Campaign) -> bool {
-        self.is_full() && self.usage_of(campaign).any(|usage| usage.collects)
+        self.is_full() && self.usage_of(campaign.number).any(|usage| usage.collects)
     }
 
     /// Returns the value of `blocked_by` for a campaign that has not ended.
     pub(crate) fn blocked_by(&self, campaign: &Campaign) -> Option<&'static str> {
-        let collects = || self.usage_of(campaign).any(|usage| usage.collects);
+        let collects = || self.usage_of(campaign.number).any(|usage| usage.collects);
         match campaign.spec().options.is_for_visitors {
             _ if self.blocks(campaign) => Some("storage"),
             _ if self.ledger.blocks(campaign) => Some("ledger"),
@@ -117,8 +122,7 @@ impl Storage {
         }
     }
 
-    fn usage_of(&self, campaign: &Campaign) -> impl Iterator<Item = &CampaignUsage> {
-        let number = campaign.number;
+    fn usage_of(&self, number: u64) -> impl Iterator<Item = &CampaignUsage> {
         self.shards.iter().filter_map(move |StoreUsage { campaigns, .. }| {
             campaigns.binary_search_by_key(&number, |usage| usage.campaign).ok().map(|index| &campaigns[index])
         })

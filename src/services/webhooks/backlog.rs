@@ -44,6 +44,9 @@ pub(super) struct Backlogs(Mutex<BTreeMap<NoteName, Tally>>);
 impl Backlogs {
     /// Counts a webhook's backlog, and reads about `budget` outcomes at most. `states` has one entry per shard.
     pub(super) async fn count(&self, read: &dyn Read, name: &NoteName, hook: &Hook, states: &[FeedState], budget: usize) -> Backlog {
+        if hook.sends_only_deletions() {
+            return Backlog { count: 0, is_exact: true };
+        }
         let Some(start) = Start::of(hook, states) else { return Backlog { count: 0, is_exact: false } };
         if hook.filter().takes_all() && !hook.filters_by_answers() {
             return Backlog { count: unread(states, &start.outcomes), is_exact: true };

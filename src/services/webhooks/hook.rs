@@ -7,11 +7,13 @@ use serde::{Deserialize, Serialize};
 
 use super::answers::AnswerReader;
 use super::chat::ChatFormat;
+use super::deletions::RESPONSE_DELETED;
 use super::mask;
 use crate::config::Secret;
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::time::Millis;
 use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind};
+use crate::ledger::responses::feed::Position;
 use crate::ledger::responses::filter::ANSWER_PREFIX;
 use crate::ledger::responses::stops::STOPS_ANSWER;
 use crate::ledger::targeting::attributes::Value;
@@ -36,7 +38,7 @@ pub struct Hook {
     /// A test of an outcome's answers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub condition: Option<Condition>,
-    /// Outcome kinds to send. Empty means all, or responses for a chat format.
+    /// Outcome kinds to send, and [`RESPONSE_DELETED`]. Empty means all kinds, or responses for a chat format.
     #[serde(default)]
     pub outcomes: Vec<String>,
     /// Campaigns whose outcomes are sent. Empty means no restriction.
@@ -70,6 +72,9 @@ pub struct Hook {
     /// do not post unfinished responses remove this field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub partial_cursor: Option<String>,
+    /// Each shard's position after the last delivered deletion. `None` unless the webhook subscribes to deletions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deletions_after: Option<Vec<Position>>,
 }
 
 /// The chat messages that were rejected and skipped.
@@ -117,7 +122,9 @@ pub struct WebhookSpec {
     pub url: String,
     pub format: Option<ChatFormat>,
     pub condition: Option<Condition>,
+    /// Empty means all, unless `sends_deletions` is set.
     pub outcomes: Vec<OutcomeKind>,
+    pub sends_deletions: bool,
     pub campaigns: Vec<EngagementId>,
     pub batch: u16,
     /// A `whsec_…` secret. `None` keeps the existing secret or generates one.
@@ -154,17 +161,25 @@ impl Hook {
             rejections: None,
             partial_after: None,
             partial_cursor: None,
+            deletions_after: None,
         }
     }
 
-    pub(super) fn apply_spec(&mut self, spec: &WebhookSpec) {
-        let WebhookSpec { url, format, condition, outcomes, campaigns, batch, secret: _, partial_after: _ } = spec;
+    /// Replaces the settings. A new subscription to deletions starts after `newest_deletions`.
+    pub(super) fn apply_spec(&mut self, spec: &WebhookSpec, newest_deletions: &[Position]) {
+        let WebhookSpec { url, format, condition, outcomes, sends_deletions, campaigns, batch, secret: _, partial_after: _ } = spec;
         if !mask::is_masked(url) {
             self.url = if format.is_some() { mask::mask(url) } else { url.clone() };
             self.sealed_url = None;
         }
         (self.format, self.condition, self.batch) = (*format, condition.clone(), *batch);
         self.outcomes = outcomes.iter().map(|what| what.as_str().to_owned()).collect();
+        if *sends_deletions {
+            self.outcomes.push(RESPONSE_DELETED.to_owned());
+            self.deletions_after.get_or_insert_with(|| newest_deletions.to_vec());
+        } else {
+            self.deletions_after = None;
+        }
         self.campaigns.clone_from(campaigns);
         (self.failure, self.is_ended) = (None, false);
         self.partial_after = spec.custom_partial_after();
@@ -213,7 +228,12 @@ impl Hook {
         Filter { campaigns: self.campaigns.clone(), outcomes, ..Filter::default() }
     }
 
-    /// Returns whether [`Hook::selects`] can exclude an outcome.
+    /// Returns whether the webhook gets no outcomes, although [`Hook::filter`] then takes every kind.
+    pub(super) fn sends_only_deletions(&self) -> bool {
+        self.outcomes == [RESPONSE_DELETED]
+    }
+
+    /// Returns whether [`Hook::selects`] can exclude an outcome by its answers.
     pub(super) fn filters_by_answers(&self) -> bool {
         self.format.is_some() || self.condition.is_some()
     }
@@ -221,7 +241,7 @@ impl Hook {
     /// Returns whether to send an outcome that has passed [`Hook::filter`].
     pub(super) fn selects(&self, outcome: &Outcome, reader: &AnswerReader) -> bool {
         let is_selected = self.format.is_none() || !self.outcomes.is_empty() || is_finished_response(outcome);
-        is_selected && self.meets_condition(outcome, reader)
+        is_selected && !self.sends_only_deletions() && self.meets_condition(outcome, reader)
     }
 
     /// Returns whether to post an outcome if its response stays idle.

@@ -1,4 +1,4 @@
-//! Webhooks: sends outcomes to publishers' URLs.
+//! Webhooks: sends outcomes and deleted responses to publishers' URLs.
 //!
 //! Each [`Hook`] and its cursor are stored as a note in shard 0, and the owner of that shard sends. After a restart or
 //! failover, sending resumes after the last committed batch, so a batch may be sent twice.
@@ -9,6 +9,7 @@ mod addresses;
 mod answers;
 mod backlog;
 mod chat;
+mod deletions;
 mod entry;
 mod gauges;
 mod hook;
@@ -33,6 +34,7 @@ pub(crate) use addresses::{Addresses, SystemLookup};
 pub(crate) use answers::{filter_warnings, receiving};
 pub(crate) use backlog::Backlog;
 pub(crate) use chat::{ChatFormat, Listener};
+pub(crate) use deletions::RESPONSE_DELETED;
 pub(crate) use hook::{Failure, Hook, Rejections, WebhookSpec};
 pub(crate) use post::HttpPost;
 pub use post::{Outgoing, Post, Received};
@@ -47,6 +49,7 @@ use crate::ledger::model::ids::{NoteName, ReaderName, ShardId};
 use crate::ledger::model::view::FeedState;
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
+use crate::ledger::responses::feed::FeedKey;
 use crate::ledger::storage::notes::{Note, NoteReply};
 use crate::ledger::{Command, Reply};
 use crate::protocol::api::cursor::Cursor;
@@ -154,8 +157,8 @@ pub struct HooksParts {
     pub owners: Arc<dyn Owners>,
     pub post: Arc<dyn Post>,
     pub sealer: Sealer,
-    /// Encodes an outcome as JSON in the format of the outcome feed.
-    pub line: fn(&Cursor, &Outcome) -> String,
+    /// Encodes an outcome as JSON in the format of the outcome feed, with the key of its response.
+    pub line: fn(&Cursor, &Outcome, Option<FeedKey>) -> String,
 }
 
 /// Manages the cluster's webhooks from any node.
@@ -300,6 +303,7 @@ impl Hooks {
         // Read before writing, so that a failed read cannot keep a committed secret from the caller.
         let states = states(self.parts.read.as_ref()).await?;
         let seals_urls = self.seals_urls().await?;
+        let newest_deletions = if spec.sends_deletions { deletions::newest(self.parts.read.as_ref()).await? } else { Vec::new() };
         let (mut start, mut unknown_count): (Option<String>, usize) = (None, 0);
         let written = loop {
             let change = |hook: Option<Hook>| {
@@ -312,7 +316,7 @@ impl Hooks {
                 let keeps_secret = keeps_secret(hook.as_ref(), &spec)?;
                 let create = || start.clone().map(|start| Hook::new(start, clock::cluster_ms()));
                 let mut hook = hook.or_else(create).ok_or(HookError::NotFound)?;
-                hook.apply_spec(&spec);
+                hook.apply_spec(&spec, &newest_deletions);
                 if !keeps_secret {
                     hook.secrets = vec![sealed.clone()];
                 }

@@ -3,6 +3,8 @@
 //! A batch is sent only after the previous one was delivered and its cursor committed. No outcome is skipped, and first
 //! deliveries are in order per user, even if two nodes briefly send concurrently. The exception is a chat message
 //! that its service rejects as invalid, which is counted and skipped.
+//!
+//! Batches of deleted responses take turns with those of outcomes, and share their retries.
 
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -15,6 +17,7 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use super::answers::AnswerReader;
 use super::chat::{BLOCKS_MAX, ChatFormat, Message, Rejected};
+use super::deletions::{self, Deletions};
 use super::entry::Entry;
 use super::pacer::{CHAT_INTERVAL, Pace};
 use super::partials::Partials;
@@ -23,6 +26,7 @@ use super::{Failure, Hook, Hooks, POLL_INTERVAL, Rejections, UNDECRYPTABLE_SECRE
 use crate::interfaces::{Read, ReadError};
 use crate::ledger::model::ids::NoteName;
 use crate::ledger::outcomes::outcome::Outcome;
+use crate::ledger::responses::feed::{FeedKey, Position};
 use crate::ledger::storage::notes::NoteReply;
 use crate::protocol::api::cursor::Cursor;
 use crate::services::outcome_feed::pages::{Feed, FeedError, Page, READ_DELAY};
@@ -40,6 +44,8 @@ const RETRY_AFTER_MAX: Duration = Duration::from_secs(24 * 3_600);
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 /// Interval for committing progress past filtered-out outcomes. After a crash, the rest is scanned again.
 const SAVE_INTERVAL: Duration = Duration::from_secs(30);
+/// Interval for polling the shards for deletions, which cause no notification.
+const DELETIONS_INTERVAL: Duration = Duration::from_secs(2);
 /// A batch ends with the outcome that reaches this size, because receivers and proxies limit request bodies.
 const BODY_BYTES: usize = 64 * 1024;
 /// Number of outcomes that are read to fill one batch of a webhook that filters by answers.
@@ -57,8 +63,9 @@ pub(super) async fn run(hooks: Arc<Hooks>, name: NoteName, revision: u64, hook: 
         }
         tokio::time::sleep(RETRY_PAUSE).await;
     };
-    let mut sender = Sender { hooks, name, revision, hook, feed, partials, saved_at: clock::monotonic() };
-    while sender.send_next().await {}
+    let now = clock::monotonic();
+    let mut sender = Sender { hooks, name, revision, hook, feed, partials, saved_at: now, deletions_due_at: now };
+    while sender.send_deletions().await && sender.send_next().await {}
 }
 
 /// Opens the feed after the last batch, or at the oldest retained outcome if later ones were dropped.
@@ -123,9 +130,11 @@ struct Sender {
     /// `None` unless the webhook posts unfinished responses.
     partials: Option<Partials>,
     saved_at: Instant,
+    deletions_due_at: Instant,
 }
 
-/// The outcomes of one message.
+/// The outcomes or the deletions of one message.
+#[derive(Clone)]
 struct Batch {
     /// Stable across retries and nodes. A requested replay gets a different ID.
     id: String,
@@ -138,9 +147,55 @@ struct Batch {
     start: Cursor,
     /// The position after the last outcome.
     end: Cursor,
+    /// Each shard's position after the batch, if it has deletions.
+    deletions_after: Option<Vec<Position>>,
 }
 
 impl Sender {
+    /// Sends the next batch of deletions, if there is one. Returns `false` if this sender must stop.
+    async fn send_deletions(&mut self) -> bool {
+        if clock::monotonic() < self.deletions_due_at {
+            return true;
+        }
+        let Some(positions) = self.hook.deletions_after.clone() else { return true };
+        self.deletions_due_at = clock::monotonic() + DELETIONS_INTERVAL;
+        let read = deletions::after(self.hooks.parts.read.as_ref(), &self.name, positions, self.hook.batch.into()).await;
+        // A failed read is retried at the next poll.
+        let Ok(Deletions { keys, positions }) = read else { return true };
+        if keys.is_empty() {
+            self.hook.deletions_after = Some(positions);
+            return true;
+        }
+        self.deletions_due_at = clock::monotonic();
+        let batch = self.deletion_batch(&keys, positions);
+        self.deliver(batch).await
+    }
+
+    fn deletion_batch(&self, keys: &[FeedKey], positions: Vec<Position>) -> Batch {
+        let lines: Vec<String> = keys.iter().map(|key| format!(r#"{{"change":"delete","key":"{key}"}}"#)).collect();
+        Batch {
+            id: self.message_id(&lines.concat()),
+            body: body("deletions", clock::cluster_ms(), &lines),
+            outcome_count: lines.len(),
+            unfinished: Vec::new(),
+            start: self.feed.cursor(),
+            end: self.feed.cursor(),
+            deletions_after: Some(positions),
+        }
+    }
+
+    /// Returns the ID of a message, given a text that identifies its content.
+    fn message_id(&self, content: &str) -> String {
+        format!("msg_{:032x}", xxh3_128(format!("{}\n{}{content}", self.name, self.hook.edition).as_bytes()))
+    }
+
+    /// Returns how long to wait for new outcomes before other work is due.
+    fn wait_max(&self) -> Duration {
+        let unfinished = self.partials.as_ref().and_then(Partials::next_due);
+        let deletions = self.hook.deletions_after.is_some().then(|| self.deletions_due_at.saturating_duration_since(clock::monotonic()));
+        unfinished.into_iter().chain(deletions).fold(SAVE_INTERVAL, Duration::min)
+    }
+
     /// Sends the next batch or waits for one. Returns `false` if this sender must stop.
     async fn send_next(&mut self) -> bool {
         let mut changed = self.hooks.parts.read.outcomes_changed();
@@ -165,8 +220,7 @@ impl Sender {
             }
             if !page.has_more {
                 // Read again after either a timeout or a notification.
-                let wait = self.partials.as_ref().and_then(Partials::next_due).map_or(SAVE_INTERVAL, |due| due.min(SAVE_INTERVAL));
-                let _ = tokio::time::timeout(wait, changed.changed()).await;
+                let _ = tokio::time::timeout(self.wait_max(), changed.changed()).await;
                 tokio::time::sleep(READ_DELAY).await;
             }
             return true;
@@ -200,27 +254,32 @@ impl Sender {
     async fn batch(&self, mut unfinished: Vec<Outcome>, page: &[(Cursor, Outcome)]) -> Result<Batch, ReadError> {
         let (body, outcome_count) = match self.hook.format {
             Some(format) => self.chat_body(format, &unfinished, page).await?,
-            None => self.json_body(page),
+            None => self.json_body(page).await?,
         };
         unfinished.truncate(outcome_count);
         let included = &page[..outcome_count - unfinished.len()];
         // Hash only what identifies the outcomes. Scan positions in other shards differ between senders.
-        let mut names = format!("{}\n{}", self.name, self.hook.edition);
+        let mut names = String::new();
         for (cursor, _) in included {
             write!(names, "\n{}-{}", cursor.shard(), cursor.positions()[usize::from(cursor.shard().0)])
                 .expect("writing to a string cannot fail");
         }
         let start = page.first().map_or_else(|| self.feed.cursor(), |(first, _)| first.before());
         let end = included.last().map_or(&start, |(last, _)| last).clone();
-        Ok(Batch { id: format!("msg_{:032x}", xxh3_128(names.as_bytes())), body, outcome_count, unfinished, start, end })
+        Ok(Batch { id: self.message_id(&names), body, outcome_count, unfinished, start, end, deletions_after: None })
     }
 
     /// Returns the JSON message for the start of `page`, and its number of outcomes.
-    fn json_body(&self, page: &[(Cursor, Outcome)]) -> (String, usize) {
+    async fn json_body(&self, page: &[(Cursor, Outcome)]) -> Result<(String, usize), ReadError> {
+        let keys = if self.hook.deletions_after.is_some() {
+            deletions::keys_of(self.hooks.parts.read.as_ref(), page).await?
+        } else {
+            vec![None; page.len()]
+        };
         let mut bytes = 0;
         let mut lines = Vec::with_capacity(page.len());
-        for (cursor, outcome) in page {
-            let line = (self.hooks.parts.line)(cursor, outcome);
+        for ((cursor, outcome), key) in page.iter().zip(keys) {
+            let line = (self.hooks.parts.line)(cursor, outcome, key);
             bytes += line.len();
             lines.push(line);
             if bytes >= BODY_BYTES {
@@ -229,7 +288,7 @@ impl Sender {
         }
         // The time of the last outcome keeps the body identical across retries.
         let (_, last) = &page[lines.len() - 1];
-        (body("outcomes", last.at.0, &lines), lines.len())
+        Ok((body("outcomes", last.at.0, &lines), lines.len()))
     }
 
     /// Returns the chat message for the start of `unfinished` and `page`, and its number of outcomes.
@@ -256,6 +315,9 @@ impl Sender {
     /// Reads a batch again after a wait, because outcomes may have been dropped or users erased. A chat message also
     /// gains the outcomes that have arrived since.
     async fn read_again(&mut self, batch: &Batch) -> Result<Option<Batch>, FeedError> {
+        if batch.deletions_after.is_some() {
+            return Ok(Some(batch.clone()));
+        }
         let (unfinished, page) = if self.hook.format.is_some() {
             self.feed.go_back_to(&batch.start);
             self.read_next().await?
@@ -343,6 +405,9 @@ impl Sender {
     /// Commits the position after a batch. Returns `false` if [`Sender::save`] does.
     async fn continue_after(&mut self, batch: &Batch) -> bool {
         (self.hook.cursor, self.hook.failure) = (batch.end.to_string(), None);
+        if batch.deletions_after.is_some() {
+            self.hook.deletions_after.clone_from(&batch.deletions_after);
+        }
         if let Some(partials) = &mut self.partials {
             partials.mark_posted(&batch.unfinished);
         }

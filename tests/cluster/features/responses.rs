@@ -7,6 +7,7 @@ use serde_json::json;
 
 use crate::support::cluster::{CHANGE_DEADLINE, Cluster, Plan};
 use crate::support::markers::{files_with, marker, until_erased};
+use crate::support::mirror::Mirror;
 use crate::support::survey::Survey;
 use crate::support::wait;
 
@@ -25,6 +26,8 @@ async fn responses_and_erasures_reach_every_replica() {
     let (user, answer) = (marker("id"), marker("answer"));
     let markers = [user.as_str(), answer.as_str()];
     survey.respond(&survey.user(&user), 2, &json!({"nps": 1, "why": answer})).await;
+    let mut mirror = Mirror::default();
+    assert_eq!(mirror.pull(&cluster.admin()).await, 10);
 
     let path = format!("/v1/users/{user}");
     let down = cluster.index_of(cluster.admin().get(&path).await.ok(200)["owner"].as_str().expect("an owner"));
@@ -57,6 +60,7 @@ async fn responses_and_erasures_reach_every_replica() {
     assert_eq!(json!([weighted["groups"][0]["units"], weighted["groups"][0]["questions"]["nps"]["score"]]), json!([2, -50.0]));
     let ranked = survey.get("/summary?by=account.id&sort=score&top=1").await.ok(200);
     assert_eq!(json!([ranked["groups"][0]["value"], ranked["groups"][0]["responses"], ranked["omitted"]]), json!(["big", 7, 2]));
+    assert_eq!(mirror.assert_follows(&cluster.admin(), &[&survey]).await, 1, "only the erasure is new");
     assert_replicas_are_equal(&cluster, 3).await;
     until_erased(&cluster.member(emptied).data_dir(), &markers).await;
 }

@@ -26,6 +26,7 @@ mod logouts;
 mod merges;
 mod operations;
 mod requests;
+mod response_changes;
 mod response_filters;
 mod response_store;
 mod responses;

@@ -7,7 +7,6 @@ use serde_json::{Value, json};
 
 use crate::nodes::{common, dedicated};
 use crate::support::api::Api;
-use crate::support::node::READ_KEY;
 use crate::support::survey::{Survey, columns};
 use crate::support::{fresh, keys, wait, words};
 
@@ -223,33 +222,6 @@ async fn changed_since_returns_a_response_that_was_only_closed() {
         assert_eq!(columns(&changed, &["state", "at"]), json!([["dismissed", at]]), "{page}");
     }
     assert_eq!(survey.get("/responses?limit=5").await.lines().len(), 2);
-}
-
-#[tokio::test]
-async fn guide_keeps_a_sqlite_copy_equal_to_the_export() {
-    const PRINT: &str = r#"
-rows = database.execute("SELECT response FROM responses ORDER BY user")
-print(json.dumps([json.loads(text) for text, in rows]))"#;
-    let script = include_str!("../../../docs/examples/sync.py");
-    let (survey, api, folder) = (start_survey().await, Api::admin(common()), tempfile::tempdir().unwrap());
-    let sync = async |after: &str| {
-        let mut python = std::process::Command::new("python3");
-        python.args(["-c", &format!("{script}{PRINT}"), &survey.id]).current_dir(folder.path()).env("no_proxy", "*");
-        let output = python.env("ENGAGE_URL", common().url()).env("ENGAGE_API_KEY", READ_KEY).output().expect("python3 runs");
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-        assert_eq!(serde_json::from_slice::<Vec<Value>>(&output.stdout).unwrap(), survey.responses().await, "after {after}");
-    };
-    let (ann, bob, visitor) = (fresh("ann"), fresh("bob"), fresh("visitor"));
-    for user in [&bob, &visitor] {
-        survey.respond(&survey.user(user), 1, &json!({"nps": 5})).await;
-    }
-    sync("the first answers").await;
-    survey.respond(&survey.user(&bob), 2, &json!({"nps": 6})).await;
-    sync("an update").await;
-    api.post(&format!("/v1/users/{ann}/merge"), &json!({"from": visitor})).await.ok(200);
-    sync("a merge").await;
-    assert_eq!(api.delete(&format!("/v1/users/{bob}")).await.status, 204);
-    sync("an erasure").await;
 }
 
 #[tokio::test]

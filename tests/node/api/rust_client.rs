@@ -1,11 +1,13 @@
-//! Fields that the Rust client offers through separate methods.
+//! Fields that the Rust client offers through separate methods, because its released structs cannot gain them, and its
+//! pages of changed responses.
 
-use engage::client::{Ack, Api, Connection, Hello, Offer, OutcomesQuery, Publish, ServerMessage};
+use engage::client::{Ack, Api, Connection, Hello, Offer, OutcomesQuery, Publish, ResponseChange, ServerMessage};
 use serde_json::json;
 
 use super::targeting::Campaign;
-use crate::nodes::common;
+use crate::nodes::{common, dedicated};
 use crate::support::node::ADMIN_KEY;
+use crate::support::survey::Survey;
 use crate::support::token::token;
 use crate::support::{fresh, wait};
 
@@ -33,6 +35,22 @@ async fn show_on_is_matched_against_the_context() {
     let mut phone = Connection::connect_with_context(&common().url(), hello, &json!({"platform": "ios"})).await.unwrap();
     let (offer, variant) = next_offer(&mut phone).await;
     assert_eq!((offer.id.as_str(), variant), ("ios", None));
+}
+
+#[tokio::test]
+async fn response_changes_are_read_in_pages() {
+    let node = dedicated(&[]);
+    let survey = Survey::start(node.address_of(), "nps").await;
+    for user in ["ann", "bob"] {
+        survey.respond(&survey.user(user), 2, &json!({"nps": 9})).await;
+    }
+    let api = Api::new(&node.url(), Some(ADMIN_KEY)).unwrap();
+    let first = api.response_changes(None, Some(1)).await.unwrap();
+    let [ResponseChange::Put { key, response, .. }] = &first.changes[..] else { panic!("{first:?}") };
+    assert!(first.more && response["user"] == "ann", "{first:?}");
+    assert_eq!(survey.delete_response("ann").await, 204);
+    let second = api.response_changes(Some(&first.cursor), None).await.unwrap();
+    assert_eq!((&second.changes[0], second.changes.len(), second.more), (&ResponseChange::Delete { key: key.clone() }, 2, false));
 }
 
 #[tokio::test]

@@ -251,6 +251,7 @@ fn responses_are_measured() {
         "quiet_snapshot_mib",
         "store_disk_mib",
         "workbook_s",
+        "changes_new_s",
     ] {
         assert!(metric(&report, key) > 0.0, "{key}: {report}");
     }

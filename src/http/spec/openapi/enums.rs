@@ -17,6 +17,7 @@ use crate::ledger::reads::explain::Cause;
 use crate::ledger::reads::usage::ValueType;
 use crate::protocol::code::Code;
 use crate::services::campaigns::statistics::Verdict;
+use crate::services::webhooks::RESPONSE_DELETED;
 
 const STATES: [State; 9] = [
     State::Queued,
@@ -53,6 +54,7 @@ pub(crate) fn of_messages() -> Vec<(&'static str, Object)> {
 pub(crate) fn of_api() -> Vec<(&'static str, Object)> {
     let published = ["queued", "duplicate", "updated", "expired", "sent"];
     let of_item: Vec<&str> = published.into_iter().chain(["error"]).collect();
+    let of_webhook: Vec<&str> = OutcomeKind::ALL.into_iter().map(OutcomeKind::as_str).chain([RESPONSE_DELETED]).collect();
     vec![
         ("Reason", one_of("Why a delivery ended without a user action.", &Reason::ALL)),
         (
@@ -69,6 +71,7 @@ pub(crate) fn of_api() -> Vec<(&'static str, Object)> {
         ),
         ("ItemStatus", one_of("A `PublishStatus`, or `error` (see `code`).", &of_item)),
         ("Outcome", one_of("The type of an outcome.", &OutcomeKind::ALL)),
+        ("WebhookOutcome", one_of("An `Outcome`, or `response_deleted` for the deletions in the feed of changed responses.", &of_webhook)),
         ("WaitsFor", one_of("Why a delivery is held back.", &["not_before", "snooze", "spacing", "group", "app", "cap"])),
         (
             "CampaignState",
@@ -285,9 +288,9 @@ pub fn outcome() -> Ref {
     Ref::from_schema_name("Outcome")
 }
 
-/// Schema of a list of outcome types.
+/// Schema of a webhook's list of outcome types.
 pub fn outcomes() -> Array {
-    ArrayBuilder::new().items(outcome()).max_items(Some(OutcomeKind::ALL.len())).build()
+    ArrayBuilder::new().items(Ref::from_schema_name("WebhookOutcome")).max_items(Some(OutcomeKind::ALL.len() + 1)).build()
 }
 
 /// Schema of a webhook's optional condition.

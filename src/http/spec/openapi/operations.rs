@@ -5,8 +5,8 @@ use utoipa::OpenApi;
 use super::extra_routes;
 use crate::http::admin::{backup, cluster, formats, metrics, replicas, shed};
 use crate::http::api::{
-    audiences, audit, batch, bulk, campaigns, connections, events, key, lists, merge, outcomes, picker, publish, readers, sample_token,
-    settings, targeting, topics, user_export, user_search, users, webhooks,
+    audiences, audit, batch, bulk, campaigns, connections, events, key, lists, merge, outcomes, picker, publish, readers, response_changes,
+    sample_token, settings, targeting, topics, user_export, user_search, users, webhooks,
 };
 use crate::http::{sso, survey_page, visitors};
 
@@ -53,6 +53,7 @@ pub(super) static ALL: &[fn() -> utoipa::openapi::OpenApi] = documents![
     campaigns::links::create,
     campaigns::answers::answers,
     campaigns::responses::list,
+    response_changes::list,
     campaigns::summary::summary,
     campaigns::experiment::get,
     campaigns::assignments::list,

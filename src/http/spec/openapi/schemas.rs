@@ -466,7 +466,7 @@ pub(crate) struct Webhook {
     /// To keep the stored URL, send its masked form.
     #[schema(max_length = 2048, examples("https://app.example/hooks/engage"))]
     url: String,
-    /// Outcome types to send. Defaults to all.
+    /// Outcome types to send. Defaults to all, without `response_deleted`.
     #[schema(schema_with = enums::outcomes)]
     outcomes: Option<Vec<String>>,
     /// Only send outcomes with these campaign or engagement IDs. By default there is no filter.

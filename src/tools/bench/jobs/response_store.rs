@@ -42,6 +42,7 @@ pub(crate) async fn measure(
     let mut run = StoreRun { cluster: &cluster, survey, respondent_count, response_count, pause: interval / 5, peak_bytes: 0, show };
     run.measure_load(report).await?;
     run.measure_workbook(report).await?;
+    run.measure_changes(report).await?;
     if own.is_durable {
         run.measure_quiet_snapshots(report).await?;
     }
@@ -112,6 +113,23 @@ impl StoreRun<'_> {
         let (took, peak) = self.survey.export_workbook().await?;
         report.add("workbook_s", "export as a workbook, s", took.as_secs_f64());
         report.add("workbook_growth_mib", "memory growth during that export, MiB", mib(peak.saturating_sub(before)));
+        Ok(())
+    }
+
+    /// Reads every response from the feed of changes, and then one new response of each shard.
+    async fn measure_changes(&mut self, report: &mut Report) -> Result<(), BenchError> {
+        (self.show)(Stage::step("reading the feed of changes"));
+        let mut cursor = None;
+        let (all_count, all) = self.survey.read_changes(&mut cursor).await?;
+        let respondents = self.survey.one_per_shard();
+        self.survey.answer(&respondents).await?;
+        let (new_count, new) = self.survey.read_changes(&mut cursor).await?;
+        let expected = [self.response_count, respondents.len()];
+        if [all_count, new_count] != expected {
+            report.broken.push(format!("the feed of changes returned {all_count} and {new_count} responses instead of {expected:?}"));
+        }
+        report.add("changes_all_s", "all responses from the feed of changes, s", all.as_secs_f64());
+        report.add("changes_new_s", "one new response of each shard from that feed, s", new.as_secs_f64());
         Ok(())
     }
 

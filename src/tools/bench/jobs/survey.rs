@@ -143,6 +143,19 @@ impl<'a> Survey<'a> {
         Ok((count, clock::monotonic().saturating_duration_since(started)))
     }
 
+    /// Reads the feed of changes to its end, and advances `cursor`. Returns the number of changes and the time taken.
+    pub(crate) async fn read_changes(&self, cursor: &mut Option<String>) -> Result<(usize, Duration), BenchError> {
+        let (started, mut count) = (clock::monotonic(), 0);
+        loop {
+            let page = self.api.response_changes(cursor.as_deref(), None).await?;
+            count += page.changes.len();
+            *cursor = Some(page.cursor);
+            if !page.more {
+                return Ok((count, clock::monotonic().saturating_duration_since(started)));
+            }
+        }
+    }
+
     /// Downloads all responses as a workbook. Returns the time taken, and the most anonymous memory seen meanwhile.
     pub(crate) async fn export_workbook(&self) -> Result<(Duration, u64), BenchError> {
         let started = clock::monotonic();
