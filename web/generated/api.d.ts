@@ -2627,7 +2627,7 @@ export interface components {
             campaigns?: string[] | null;
             format?: components["schemas"]["ChatFormat"] | null;
             match?: components["schemas"]["Condition"] | null;
-            outcomes?: components["schemas"]["Outcome"][];
+            outcomes?: components["schemas"]["WebhookOutcome"][];
             partial_after?: string | null;
             secret?: string | null;
             url: string;
@@ -2657,6 +2657,7 @@ export interface components {
             url: string;
             warnings?: string[];
         };
+        WebhookOutcome: "published" | "offered" | "shown" | "step" | "completed" | "dismissed" | "expired" | "withdrawn" | "dropped" | "notice_sent" | "notice_seen" | "unseen" | "late" | "response_deleted";
         WebhooksAnswer: {
             warnings?: string[];
             webhooks: components["schemas"]["WebhookAnswer"][];

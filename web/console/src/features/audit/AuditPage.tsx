@@ -31,7 +31,7 @@ const COLUMNS: Column<Schemas["AuditRecord"]>[] = [
   {
     header: "Target",
     cell: ({ action, target }) =>
-      action.startsWith("campaign.") ? <Link to={campaignPath(target)}>{target}</Link> : target,
+      action.startsWith("campaign.") && target ? <Link to={campaignPath(target)}>{target}</Link> : target,
   },
   { header: "Request ID", cell: ({ request_id }) => <code className="muted nowrap">{request_id}</code> },
 ];

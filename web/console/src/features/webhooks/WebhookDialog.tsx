@@ -12,10 +12,13 @@ import { refreshWebhooks, type Webhook } from "./queries";
 import { SecretDialog } from "./SecretDialog";
 import { CHAT_SERVICES, type ChatFormat, createWebhook, parseMatch, putWebhook, urlHint } from "./settings";
 
-type Outcome = Schemas["Outcome"];
+type Outcome = Schemas["WebhookOutcome"];
+
+const DELETIONS = "response_deleted";
+const LABELS: Record<Outcome, string> = { ...OUTCOME_LABELS, [DELETIONS]: "Response deleted" };
 
 /** A webhook that a later version saved can have outcome types that this console does not know. */
-export const outcomeLabel = (type: string): string => OUTCOME_LABELS[type as Outcome] ?? humanize(type);
+export const outcomeLabel = (type: string): string => LABELS[type as Outcome] ?? humanize(type);
 
 /** Edits `webhook`, or creates one. */
 export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose: () => void }): ReactNode {
@@ -32,6 +35,8 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
   const { form, bind, notice, forget } = useKeptFields(`webhook ${webhook?.name ?? ""}`, initial);
   const { name, url, format, match, outcomes, ids, batch, partialAfter } = form;
   const postsUnfinished = format !== "" && outcomes.length === 0;
+  // A chat cannot show a deletion. It stays in the list while it is selected, so that it can be cleared.
+  const types = Object.keys(LABELS).filter((type) => type !== DELETIONS || !format || outcomes.includes(type));
   const save = useMutation({
     mutationFn: () => {
       // A stored ID can start or end with a space.
@@ -88,7 +93,7 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
       <fieldset>
         <legend>Outcomes</legend>
         <div className="outcome-types">
-          {[...new Set([...Object.keys(OUTCOME_LABELS), ...(webhook?.outcomes ?? [])])].map((type) => (
+          {[...new Set([...types, ...(webhook?.outcomes ?? [])])].map((type) => (
             <Checkbox
               key={type}
               label={outcomeLabel(type)}
@@ -99,7 +104,7 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
             />
           ))}
         </div>
-        <p className="muted small">Select none to send {format ? "responses" : "all"}.</p>
+        <p className="muted small">Select none to send {format ? "responses" : "all except deletions"}.</p>
       </fieldset>
       {postsUnfinished && <PartialAfterField {...bind("partialAfter")} />}
       <TextArea label="Campaign or message IDs" hint="One per line. Empty means all." {...bind("ids")} />
