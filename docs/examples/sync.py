@@ -1,44 +1,105 @@
-"""Keeps the SQLite database CAMPAIGN.db equal to a full export of the campaign's responses.
+"""Keeps the table `responses` equal to the stored responses of all campaigns, in SQLite or PostgreSQL.
 
-Set ENGAGE_URL and ENGAGE_API_KEY, and run `python3 sync.py CAMPAIGN` on a schedule. A failed run changes nothing.
+Set ENGAGE_URL and ENGAGE_API_KEY, and run one of these on a schedule. The next run continues after a failed one.
+
+    python3 sync.py responses.db
+    python3 sync.py postgresql://engage@localhost/warehouse    # needs `pip install "psycopg[binary]"`
 """
 
-import io
 import json
+import math
 import os
+import re
 import sqlite3
 import sys
-from email.utils import parsedate_to_datetime
-from http.client import HTTPResponse
+from typing import Any, NamedTuple
+from urllib.error import HTTPError
+from urllib.parse import urlencode
 from urllib.request import Request, urlopen
 
-campaign = sys.argv[1]
-database = sqlite3.connect(f"{campaign}.db")
+
+class Page(NamedTuple):
+    changes: list[dict[str, Any]]
+    cursor: str
+    has_more: bool
 
 
-def get(path: str) -> HTTPResponse:
-    url = f"{os.environ['ENGAGE_URL']}/v1/campaigns/{campaign}{path}"
+def fetch(cursor: str) -> Page:
+    """Returns the changes after the cursor. Without one, the feed starts with every stored response."""
+    query = urlencode({"after": cursor} if cursor else {})
+    url = f"{os.environ['ENGAGE_URL']}/v1/responses/changes?{query}"
     headers = {"Authorization": f"Bearer {os.environ['ENGAGE_API_KEY']}"}
-    response: HTTPResponse = urlopen(Request(url, headers=headers), timeout=60)
-    return response
+    with urlopen(Request(url, headers=headers), timeout=60) as response:
+        # `read` raises an error if the body is cut off. The response's own iterator would just end.
+        changes = [json.loads(line, parse_float=finite) for line in response.read().splitlines()]
+        return Page(changes, response.headers["Engage-Cursor"], response.headers["Engage-More"] == "true")
 
 
-def load(since_ms: int) -> None:
-    """Stores the responses that changed since the given time, and the time from which the next run reads."""
-    lines = get(f"/responses?changed_since={since_ms}")
-    # The reader raises an error if the node aborts the export. The response's own iterator would just end.
-    for row in map(json.loads, io.BufferedReader(lines)):
-        database.execute("REPLACE INTO responses VALUES (?, ?, ?)", (row["user"], row["window"], json.dumps(row)))
-    # Overlap by a minute, for writes in flight and clock differences between nodes.
-    started = parsedate_to_datetime(lines.headers["Date"]).timestamp()
-    database.execute("REPLACE INTO sync VALUES (1, ?)", (int(started - 60) * 1000,))
+def finite(text: str) -> float | None:
+    """Returns `None` for a number such as 1e999, which Python would write as invalid JSON."""
+    number = float(text)
+    return number if math.isfinite(number) else None
 
 
-database.execute("CREATE TABLE IF NOT EXISTS responses (user, window, response, PRIMARY KEY (user, window))")
-database.execute("CREATE TABLE IF NOT EXISTS sync (id PRIMARY KEY, since)")
-with database:
-    load(database.execute("SELECT coalesce(max(since), 0) FROM sync").fetchone()[0])
-    # `changed_since` does not report removed responses, so reload everything if the counts differ.
-    if database.execute("SELECT count(*) FROM responses").fetchone()[0] != json.load(get(""))["responses"]:
-        database.execute("DELETE FROM responses")
-        load(0)
+def to_json(response: dict[str, Any]) -> str:
+    """Replaces NUL and unpaired surrogates. A device can send them, and PostgreSQL would reject the whole page."""
+    text = json.dumps(response, ensure_ascii=False).encode(errors="replace").decode()
+    return re.sub(r"(\\\\)|\\u0000", lambda match: match[1] or "?", text)
+
+
+class Copy:
+    """The responses, and the cursor up to which they are complete."""
+
+    def __init__(self, address: str) -> None:
+        self.database: Any
+        if address.startswith(("postgresql://", "postgres://")):
+            import psycopg  # type: ignore[import-not-found]
+
+            self.database, self.placeholder = psycopg.connect(address), "%s"
+        else:
+            self.database, self.placeholder = sqlite3.connect(address), "?"
+        self.execute("CREATE TABLE IF NOT EXISTS responses (key TEXT PRIMARY KEY, campaign TEXT, response JSONB)")
+        self.execute("CREATE TABLE IF NOT EXISTS responses_sync (id INTEGER PRIMARY KEY, cursor TEXT)")
+        self.execute("INSERT INTO responses_sync VALUES (1, '') ON CONFLICT DO NOTHING")
+        self.cursor: str = self.execute("SELECT cursor FROM responses_sync").fetchone()[0]
+        self.database.commit()
+
+    def execute(self, statement: str, *values: str) -> Any:
+        return self.database.execute(statement.replace("?", self.placeholder), values)
+
+    def apply(self, page: Page, is_reload: bool) -> None:
+        """Stores a page and its cursor in one transaction."""
+        if self.execute("UPDATE responses_sync SET cursor = ? WHERE cursor = ?", page.cursor, self.cursor).rowcount != 1:
+            sys.exit("another run is updating this database")
+        if is_reload:
+            self.execute("DELETE FROM responses")
+        for change in page.changes:
+            if change["change"] == "put":
+                upsert = "INSERT INTO responses VALUES (?, ?, ?) ON CONFLICT (key) DO UPDATE SET response = excluded.response"
+                self.execute(upsert, change["key"], change["campaign"], to_json(change["response"]))
+            else:
+                self.execute("DELETE FROM responses WHERE key = ?", change["key"])
+        self.database.commit()
+        self.cursor = page.cursor
+
+
+def main() -> None:
+    copy = Copy(sys.argv[1])
+    after = copy.cursor
+    while True:
+        try:
+            page = fetch(after)
+        except HTTPError as error:
+            if error.code != 410 or not after:
+                sys.exit(f"{error}: {error.read().decode()}")
+            print("the cursor has expired; reloading all responses", file=sys.stderr)
+            after = ""
+            continue
+        copy.apply(page, is_reload=not after)
+        if not page.has_more:
+            return
+        after = page.cursor
+
+
+if __name__ == "__main__":
+    main()

@@ -33,9 +33,9 @@ test("consumer.mjs keeps a page whose cursor only some shards have stored", asyn
   assert.match(readdirSync(cwd).map((name) => readFileSync(join(cwd, name), "utf8")).join(""), /b\.1/);
 });
 
-test("sync.py fails if an export ends between two chunks", async (t) => {
-  const { run } = await setUp(t, "python3", "../../docs/examples/sync.py", ({ url }, response) =>
-    url.includes("/responses") ? response.write('{"user":"ann","window":"w1"}\n', () => response.socket.end()) : response.end('{"responses":1}'),
+test("sync.py fails if a page ends between two chunks", async (t) => {
+  const { run } = await setUp(t, "python3", "../../docs/examples/sync.py", (_, response) =>
+    response.setHeader("Engage-Cursor", "next").write('{"change":"delete","key":"a"}\n', () => response.socket.end()),
   );
-  await assert.rejects(run("nps"), /IncompleteRead/);
+  await assert.rejects(run("copy.db"), /IncompleteRead/);
 });
