@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::answer::{Cluster, ClusterStatus, Deliveries, Outcome, OutcomeDetails, Reader, Timeline, User, Webhook, WithdrawnEnd};
 use super::pieces::{DOWNLOAD_TIMEOUT, Pieces};
-use super::publish::{BulkPublished, ManyItem, Publish, Published};
+use super::publish::{BulkPublished, ManyItem, Publish, Published, PublishedUntil};
 use super::{ApiError, ClientMessage, Credential, Problem, address};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -90,7 +90,22 @@ impl Api {
         self.publish_body(user, &Body { publish, show_on }).await
     }
 
-    async fn publish_body(&self, user: &str, body: &impl Serialize) -> Result<Published, ApiError> {
+    /// Like [`Api::publish`], for a job that may run late or twice. `expires_at` is in milliseconds since the Unix epoch.
+    /// Nothing is shown after it, and a retry with the same value is a duplicate at least until then.
+    ///
+    /// # Errors
+    /// See [`Api::publish`].
+    pub async fn publish_until(&self, user: &str, publish: &Publish, expires_at: u64) -> Result<PublishedUntil, ApiError> {
+        #[derive(Serialize)]
+        struct Body<'a> {
+            #[serde(flatten)]
+            publish: &'a Publish,
+            expires_at: u64,
+        }
+        self.publish_body(user, &Body { publish, expires_at }).await
+    }
+
+    async fn publish_body<T: DeserializeOwned>(&self, user: &str, body: &impl Serialize) -> Result<T, ApiError> {
         self.json(self.request(Method::POST, &format!("/v1/users/{}/engagements", address::segment(user))).json(body)).await
     }
 

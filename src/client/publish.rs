@@ -31,9 +31,6 @@ pub struct Publish {
     pub window: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ttl: Option<String>,
-    /// An absolute `ttl`, written like `not_before`. A late or repeated job sends the same value.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub expires_at: Option<u64>,
     /// Earliest time of the first offer, in milliseconds since the Unix epoch on the server's clock.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub not_before: Option<u64>,
@@ -125,24 +122,33 @@ pub enum Published {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         warnings: Vec<String>,
     },
-    /// `expires_at` has passed, so nothing was stored or shown (200).
+    /// A fire-and-forget engagement was sent to this many devices (202).
+    Sent { devices: u64 },
+}
+
+/// The result of [`super::Api::publish_until`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "status", rename_all = "snake_case")]
+pub enum PublishedUntil {
+    /// The time has passed, so nothing was stored or shown (200).
     Expired {
         user: String,
         id: String,
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         warnings: Vec<String>,
     },
-    /// A fire-and-forget engagement was sent to this many devices (202).
-    Sent { devices: u64 },
+    /// The publish came in time, or is a duplicate of one that did.
+    #[serde(untagged)]
+    Published(Published),
 }
 
 impl Published {
-    /// Returns the delivery's window ID, or `None` if there is no delivery.
+    /// Returns the delivery's window ID, or `None` for fire-and-forget.
     #[must_use]
     pub fn window(&self) -> Option<&str> {
         match self {
             Published::Queued { window, .. } | Published::Duplicate { window, .. } | Published::Updated { window, .. } => Some(window),
-            Published::Expired { .. } | Published::Sent { .. } => None,
+            Published::Sent { .. } => None,
         }
     }
 
@@ -150,10 +156,7 @@ impl Published {
     #[must_use]
     pub fn warnings(&self) -> &[String] {
         match self {
-            Published::Queued { warnings, .. }
-            | Published::Duplicate { warnings, .. }
-            | Published::Updated { warnings, .. }
-            | Published::Expired { warnings, .. } => warnings,
+            Published::Queued { warnings, .. } | Published::Duplicate { warnings, .. } | Published::Updated { warnings, .. } => warnings,
             Published::Sent { .. } => &[],
         }
     }
@@ -193,7 +196,7 @@ pub struct ManyItem {
     /// `None` if the item's user ID could not be parsed.
     pub user: Option<String>,
     pub id: Option<String>,
-    /// For example `queued`, `duplicate`, `expired`, `sent` or `error`. For `error`, see `code` and `detail`.
+    /// For example `queued`, `duplicate`, `sent` or `error`. For `error`, see `code` and `detail`.
     pub status: String,
     #[serde(default)]
     pub window: Option<String>,

@@ -7,7 +7,7 @@ use serde_json::value::RawValue;
 use crate::cli::input::{self, DateAs};
 use crate::cli::target::{Permission, Target};
 use crate::cli::{output, value_parsers};
-use crate::client::{self, Published};
+use crate::client::{self, Published, PublishedUntil};
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct Publish {
@@ -103,10 +103,20 @@ enum Mode {
 impl Publish {
     pub(in crate::cli) async fn run(&self) -> anyhow::Result<()> {
         let api = self.target.api(Permission::Publish)?;
-        let published =
-            api.publish(&self.user, &self.body()).await.with_context(|| format!("cannot publish {} to {}", self.id, self.user))?;
-        published.warnings().iter().for_each(|warning| output::note(format_args!("warning: {warning}")));
-        if self.json { output::json(&published) } else { output::data(sentence(&published, &self.id, &self.user)) }
+        let (id, user) = (&self.id, &self.user);
+        let result = match self.expires_at {
+            Some(expires_at) => api.publish_until(user, &self.body(), expires_at).await,
+            None => api.publish(user, &self.body()).await.map(PublishedUntil::Published),
+        };
+        let result = result.with_context(|| format!("cannot publish {id} to {user}"))?;
+        let (warnings, text) = match &result {
+            PublishedUntil::Published(published) => (published.warnings(), sentence(published, id, user)),
+            PublishedUntil::Expired { warnings, .. } => {
+                (warnings.as_slice(), format!("expired: {id} for {user} is not shown, because its time has passed"))
+            }
+        };
+        warnings.iter().for_each(|warning| output::note(format_args!("warning: {warning}")));
+        if self.json { output::json(&result) } else { output::data(text) }
     }
 
     fn body(&self) -> client::Publish {
@@ -120,7 +130,6 @@ impl Publish {
             mode: word(self.mode),
             window: self.window.clone(),
             ttl: self.ttl.clone(),
-            expires_at: self.expires_at,
             not_before: self.not_before,
             priority: self.priority,
             max_offers: self.max_offers,
@@ -143,7 +152,6 @@ fn sentence(published: &Published, id: &str, user: &str) -> String {
             format!("duplicate: {id} for {user} is in window {window}, {state}, step {step}, {until}")
         }
         Published::Updated { window, state, step, .. } => format!("updated: {id} for {user} in window {window}, {state}, step {step}"),
-        Published::Expired { .. } => format!("expired: {id} for {user} is not shown, because its time has passed"),
         Published::Sent { devices } => format!("sent: {id} to {} of {user}", output::count(*devices, "device")),
     }
 }

@@ -1,6 +1,6 @@
 //! `expires_at` and withdrawals before the publish, for jobs that are late, repeated or out of order.
 
-use engage::client::{self, Publish, Published};
+use engage::client::{self, Publish, Published, PublishedUntil};
 use engage::util::clock;
 use serde_json::{Value, json};
 
@@ -95,8 +95,8 @@ async fn withdrawal_overtakes_its_publish_only_if_it_asks_to() {
 #[tokio::test]
 async fn rust_client_publishes_and_withdraws_jobs() {
     let (api, user) = (client::Api::new(&common().url(), Some(PUBLISH_KEY)).unwrap(), fresh("user"));
-    let late = Publish { expires_at: Some(clock::wall_ms() - MINUTE_MS), ..Publish::new("x", json!(1)) };
-    assert!(matches!(api.publish(&user, &late).await.unwrap(), Published::Expired { .. }));
+    let (job, past) = (Publish::new("x", json!(1)), clock::wall_ms() - MINUTE_MS);
+    assert!(matches!(api.publish_until(&user, &job, past).await.unwrap(), PublishedUntil::Expired { .. }));
     assert_eq!(api.withdraw_before_publish(&user, "x").await.unwrap().state, "withdrawn");
-    assert!(matches!(api.publish(&user, &late).await.unwrap(), Published::Duplicate { .. }));
+    assert!(matches!(api.publish_until(&user, &job, past).await.unwrap(), PublishedUntil::Published(Published::Duplicate { .. })));
 }
