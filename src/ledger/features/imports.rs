@@ -102,7 +102,7 @@ fn is_interrupted(record: &Settled) -> bool {
     let was_seen = record.campaign_delivery.is_some_and(|past| past.was_seen);
     // A deleted response may have been such an answer.
     let may_be_completed_late = record.is_deleted() || record.data.is_some_and(|data| data.step >= record.steps);
-    record.is_withdrawn_by_import() && was_seen && !may_be_completed_late
+    record.is_withdrawn_provisionally() && was_seen && !may_be_completed_late
 }
 
 /// Returns whether the campaign's next delivery replaces one that an import interrupted. It then continues the round:
@@ -139,7 +139,7 @@ fn withdraw_blocked(user: &mut User, context: &mut Context<'_>, campaign: &Campa
         return;
     }
     if let Some(index) = user.buffer.position(|own| own.content.campaign() == Some(campaign.number) && is_selected(own)) {
-        user.settle(context, index, Ending { is_by_import: true, ..Ending::because(State::Withdrawn, Reason::Publisher) });
+        user.settle(context, index, Ending { is_provisional: true, ..Ending::because(State::Withdrawn, Reason::Publisher) });
     }
     if let Some(due) = context.campaigns.due(campaign.id(), None) {
         deliveries::hold_back(user, context, &due.content);

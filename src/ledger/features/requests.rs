@@ -146,7 +146,7 @@ fn begin_requested(user: &mut User, context: &mut Context<'_>, campaign: &Campai
         return Err(RequestReply::Completed);
     }
     let is_withdrawn = records_in_force(&user.settled, context, id)
-        .any(|record| record.reason == Some(Reason::Publisher) && !record.is_withdrawn_by_import());
+        .any(|record| record.reason == Some(Reason::Publisher) && !record.is_withdrawn_provisionally());
     let has_direct_publish = records_in_force(&user.settled, context, id).any(|record| !record.is_of_campaign)
         || user.buffer.of(id).next().is_some()
         || user.spreads.iter().any(|spread| spread.is_of(id));

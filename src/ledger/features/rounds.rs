@@ -82,7 +82,7 @@ impl Campaigns {
     }
 
     /// Returns whether a delivery expired unseen before the user's turn: before the campaign's current start time,
-    /// at an end time that has since been postponed, or after a trigger. One that an import withdrew counts too.
+    /// at an end time that has since been postponed, or after a trigger. A provisional withdrawal counts too.
     pub(crate) fn expired_prematurely(&self, id: &EngagementId, record: &Settled) -> bool {
         let starts_at = self.by_id.get(id).and_then(|stored| stored.snapshot.campaign.spec().starts_at);
         let is_early = starts_at.is_some_and(|starts_at| record.times.settled_at < starts_at);
@@ -91,7 +91,7 @@ impl Campaigns {
             // Without a `campaign_delivery`, the record does not store whether the delivery was seen.
             None => is_early,
         };
-        (record.state == State::Expired || record.is_withdrawn_by_import()) && was_premature
+        (record.state == State::Expired || record.is_withdrawn_provisionally()) && was_premature
     }
 }
 

@@ -88,16 +88,16 @@ pub(crate) struct Ending {
     pub has_new_data: bool,
     /// Whether a merge discards it in favour of a response that counts.
     pub has_duplicate_response: bool,
-    /// Whether an imported completion withdraws it.
-    pub is_by_import: bool,
+    /// Whether it is withdrawn for a cause that can be undone: an imported completion, or a removal from a list.
+    pub is_provisional: bool,
 }
 
 impl Ending {
     pub fn by_user(state: State, by: &By) -> Ending {
-        Ending { state, reason: None, by: Some(by.clone()), has_new_data: false, has_duplicate_response: false, is_by_import: false }
+        Ending { state, reason: None, by: Some(by.clone()), has_new_data: false, has_duplicate_response: false, is_provisional: false }
     }
 
     pub(crate) fn because(state: State, reason: Reason) -> Ending {
-        Ending { state, reason: Some(reason), by: None, has_new_data: false, has_duplicate_response: false, is_by_import: false }
+        Ending { state, reason: Some(reason), by: None, has_new_data: false, has_duplicate_response: false, is_provisional: false }
     }
 }

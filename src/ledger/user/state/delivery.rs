@@ -530,7 +530,7 @@ impl Delivery {
             round: context.campaigns.round_of(&self.content),
             was_offered: self.state > State::Queued,
             was_seen: is_seen,
-            is_cut_off: (ends_with_campaign || ends_with_trigger) && !self.is_exempt() || ending.is_by_import,
+            is_cut_off: (ends_with_campaign || ends_with_trigger) && !self.is_exempt() || ending.is_provisional,
         });
         let closes_at = match campaign_delivery.and(self.content.window()) {
             _ if self.content.is_forever() => LedgerTime(u64::MAX),

@@ -84,7 +84,7 @@ pub(crate) struct CampaignDelivery {
     pub was_offered: bool,
     pub was_seen: bool,
     /// Whether the delivery expired because the campaign ended, expired in a campaign with a trigger, or was withdrawn
-    /// by an import. If it was not seen, the user can receive the campaign again.
+    /// provisionally. If it was not seen, the user can receive the campaign again.
     pub is_cut_off: bool,
 }
 
@@ -160,7 +160,8 @@ impl Settled {
         self.standing() == Standing::Superseded
     }
 
-    pub(crate) fn is_withdrawn_by_import(&self) -> bool {
+    /// Returns whether an imported completion or a removal from a list withdrew the delivery.
+    pub(crate) fn is_withdrawn_provisionally(&self) -> bool {
         self.state == State::Withdrawn && self.campaign_delivery.is_some_and(|past| past.is_cut_off)
     }
 
@@ -179,7 +180,7 @@ impl Settled {
 pub(crate) fn ends_other_copy(record: &Settled) -> bool {
     let is_withdrawn = record.state == State::Withdrawn
         && matches!(record.reason, Some(Reason::Publisher | Reason::ResponseDeleted))
-        && !record.is_withdrawn_by_import();
+        && !record.is_withdrawn_provisionally();
     record.state.is_done() || is_withdrawn && !mutant!(MergeBringsBack)
 }
 
