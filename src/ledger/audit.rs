@@ -14,6 +14,8 @@ pub const AUDIT_ENTRIES_MAX: usize = 10_000;
 const ROUTINE_ACTIONS: [&str; 3] = ["campaign.export", "campaign.add_users", "campaign.links"];
 /// Routine from rule version 12.
 const IMPORT_ACTIONS: [&str; 2] = ["campaign.mark_finished", "campaign.unmark_finished"];
+/// Routine from rule version 14.
+const LIST_REMOVAL_ACTION: &str = "campaign.remove_users";
 /// How long after an entry a repeat of its routine action is added to it.
 const REPEAT_PERIOD: Millis = Millis(3_600_000);
 /// The number of an entry's newest repeats whose retried commands are recognized.
@@ -44,7 +46,10 @@ impl_extensible!(AuditEntry, released: 0, first: u64, as_released: |_| false, un
 impl AuditEntry {
     fn is_repeat_of(&self, earlier: &AuditEntry, version: Version) -> bool {
         let action = self.action.as_str();
-        (ROUTINE_ACTIONS.contains(&action) || version >= Version::IMPORTS && IMPORT_ACTIONS.contains(&action))
+        let is_routine = ROUTINE_ACTIONS.contains(&action)
+            || version >= Version::IMPORTS && IMPORT_ACTIONS.contains(&action)
+            || version >= Version::LIST_REMOVALS && action == LIST_REMOVAL_ACTION;
+        is_routine
             && (&self.key, &self.action, &self.target) == (&earlier.key, &earlier.action, &earlier.target)
             && self.at < earlier.at.plus(REPEAT_PERIOD)
     }

@@ -14,7 +14,7 @@
 //! | Assignments, remembered answers, imported completions | One per campaign | Archiving or deleting the campaign |
 //! | Unfinished responses that still count, and a dismissed checklist's ticks | One entry per campaign, with a response per merged ID | The next round's delivery, a reset, or archiving or deleting the campaign |
 //! | Former keys of responses that a merge has moved | One per response and merge | Deleting the response, or removing its campaign |
-//! | Listings, event counts | One per campaign | Ending the campaign through the API. Counts also expire. |
+//! | Listings, event counts | One per campaign | Ending the campaign through the API, or removing the user from its list. Counts also expire. |
 //! | Attributes | 64, and 4 KiB in total | 400 days without an update, connection or event (30 if anonymous) |
 //! | Event values | 1 KiB per trigger, delivery or record | The expiry of the trigger. Settling, for those of placeholders. The end of late answers or retention, for recorded ones. |
 //! | Event IDs | 1,024 | 24 hours |

@@ -194,6 +194,7 @@ pub(crate) fn command_bytes(command: &Command) -> u64 {
         | Command::VisitorResponses { .. }
         | Command::Request { .. }
         | Command::List { .. }
+        | Command::Unlist { .. }
         | Command::Import { .. }
         | Command::Test { .. }
         | Command::TestVariant { .. }

@@ -46,6 +46,11 @@ impl Ledger {
                 let reply = self.with_admitted_user(&user, effects, |user, context| deliveries::list(user, context, &campaign, room));
                 Reply::List(reply.unwrap_or(ListReply::Full))
             }
+            // A merge in progress may bring the listing.
+            Command::Unlist { user, .. } if self.merging.contains(&user) => Reply::NotYet,
+            Command::Unlist { user, campaign } => {
+                self.write_offline_data(&user, effects, |user, context, _| Reply::List(deliveries::unlist(user, context, &campaign)))
+            }
             Command::Advance => self.advance(effects),
             Command::Takeover { settings, .. } => self.take_over(settings, effects),
             Command::RenewLeases => self.renew_leases(effects),

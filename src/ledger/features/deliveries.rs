@@ -216,13 +216,21 @@ pub(super) fn create_campaign_delivery(user: &mut User, context: &mut Context<'_
     });
 }
 
+/// Returns the number of a campaign whose list can change, or else the reply to the change.
+fn changeable_list(context: &Context<'_>, id: &EngagementId) -> Result<u64, ListReply> {
+    match context.campaigns.listing(id, context.at) {
+        Listable::Number(campaign_number) => Ok(campaign_number),
+        Listable::Unknown => Err(ListReply::Unknown),
+        Listable::Ended => Err(ListReply::Ended),
+        Listable::NotByName => Err(ListReply::NotByName),
+    }
+}
+
 /// Adds the user to a campaign's list.
 pub(crate) fn list(user: &mut User, context: &mut Context<'_>, id: &EngagementId, room: BulkRoom) -> ListReply {
-    let campaign_number = match context.campaigns.listing(id, context.at) {
-        Listable::Number(campaign_number) => campaign_number,
-        Listable::Unknown => return ListReply::Unknown,
-        Listable::Ended => return ListReply::Ended,
-        Listable::NotByName => return ListReply::NotByName,
+    let campaign_number = match changeable_list(context, id) {
+        Ok(campaign_number) => campaign_number,
+        Err(reply) => return reply,
     };
     let is_waiting = !has_received(user, context.campaigns, context.at, context.settings.version, id);
     let profile = user.profile.get_or_insert_default();
@@ -243,6 +251,41 @@ pub(crate) fn list(user: &mut User, context: &mut Context<'_>, id: &EngagementId
     });
     user.evaluated_change.invalidate();
     ListReply::Listed
+}
+
+/// Removes the user from a campaign's list. The user can finish a delivery that they have seen or requested.
+pub(crate) fn unlist(user: &mut User, context: &mut Context<'_>, id: &EngagementId) -> ListReply {
+    let campaign_number = match changeable_list(context, id) {
+        Ok(campaign_number) => campaign_number,
+        Err(reply) => return reply,
+    };
+    let Some(profile) = &mut user.profile else { return ListReply::NotListed };
+    let Some(index) = profile.listed.iter().position(|listing| listing.campaign_number == campaign_number) else {
+        return ListReply::NotListed;
+    };
+    let Listing { is_waiting, .. } = profile.listed.remove(index);
+    context.campaigns.count_of(id, campaign_number, |totals| {
+        totals.listed -= 1;
+        totals.waiting -= i64::from(is_waiting);
+    });
+    withdraw_unseen(user, context, campaign_number);
+    ListReply::Removed
+}
+
+/// Withdraws an unseen delivery in such a way that the user can get the campaign again.
+fn withdraw_unseen(user: &mut User, context: &mut Context<'_>, campaign_number: u64) {
+    let is_unseen = |delivery: &Delivery| delivery.content.campaign() == Some(campaign_number) && delivery.depends_on_eligibility();
+    let Some(index) = user.buffer.position(is_unseen) else { return };
+    let ending = Ending { is_provisional: true, ..Ending::because(State::Withdrawn, Reason::Publisher) };
+    let has_aliases = user.profile.as_ref().is_some_and(|profile| !profile.key_aliases.is_empty());
+    if user.buffer.get(index).state > State::Queued || has_aliases {
+        // A device may have shown it, and a late answer needs the record.
+        return user.settle(context, index, ending);
+    }
+    // Nothing stays, so that a list which changes every night does not grow with everyone who was ever on it.
+    let delivery = user.buffer.remove(index);
+    user.end_without_record(context, &delivery, &ending);
+    context.campaigns.count(&delivery.content, |totals| totals.withdrawn -= 1);
 }
 
 /// Takes over a listing from a merged ID.

@@ -29,7 +29,7 @@ impl Delivery {
     }
 
     /// Returns whether this is a campaign delivery that the user has neither seen nor requested.
-    fn depends_on_eligibility(&self) -> bool {
+    pub(super) fn depends_on_eligibility(&self) -> bool {
         self.is_of_campaign() && !self.is_seen() && !self.is_exempt()
     }
 }

@@ -205,6 +205,16 @@ pub(crate) fn set_attributes(user: &mut User, context: &Context<'_>, patch: Attr
     if store_attributes(user, context, attributes, write_times, Identity::Known, capacity) { reply } else { AttributesReply::Full }
 }
 
+/// Returns whether a patch would change no value, and need not postpone the expiry yet. An anonymous user's attributes
+/// always expire too soon for that, so the patch still gives them the normal retention.
+pub(crate) fn is_redundant(user: &User, patch: &AttributePatch, at: LedgerTime) -> bool {
+    let Some(targeting) = user.targeting().filter(|targeting| !targeting.attributes.is_empty()) else {
+        return patch.iter().all(|(_, value)| value.is_none());
+    };
+    let expires_soon = targeting.attributes_due().is_none_or(|due| due <= at.plus(RENEWAL_PERIOD));
+    !expires_soon && !targeting.attributes.is_changed_by(patch)
+}
+
 /// Applies the changes of an `identify` that are not outdated and that fit the limits for one user.
 pub(crate) fn identify(user: &mut User, context: &Context<'_>, identify: &Identify, capacity: Capacity) -> AttributesReply {
     let mut editor = Editor::new(user.targeting(), context.at);
@@ -255,3 +265,6 @@ const ANONYMOUS_RETENTION: Millis = Millis(30 * 24 * 3_600_000);
 /// How long attributes are kept after their last update or the user's last activity, and a trigger's count after its
 /// last event.
 const RETENTION: Millis = Millis(400 * 24 * 3_600_000);
+
+/// For this long before attributes expire, a bulk request writes them even if they are unchanged.
+const RENEWAL_PERIOD: Millis = Millis(RETENTION.0 / 2);

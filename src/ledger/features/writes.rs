@@ -16,7 +16,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::targeting::Targeting;
 use crate::ledger::model::{LedgerTime, impl_extensible};
 use crate::ledger::targeting::Identity;
-use crate::ledger::targeting::attributes::{AttributePatch, Attributes, Value, is_within_limits, json_bytes};
+use crate::ledger::targeting::attributes::{AttributePatch, Attributes, Value, is_at_or_below, is_within_limits, json_bytes};
 
 /// How many of a user's newest removals are remembered.
 const REMOVALS_MAX: usize = 64;
@@ -141,8 +141,7 @@ impl<'a> Editor<'a> {
 
     /// Removes an attribute and those below it, except for values that are newer than `at_s`.
     fn remove(&mut self, name: &str, at_s: u64) {
-        let is_covered = |known: &str| known.strip_prefix(name).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
-        self.entries.retain(|known, entry| entry.written_s > at_s || !is_covered(known));
+        self.entries.retain(|known, entry| entry.written_s > at_s || !is_at_or_below(known, name));
         self.bytes = self.entries.values().map(|entry| entry.bytes).sum();
         self.record_removal(xxh3_64(name.as_bytes()), at_s);
     }

@@ -91,6 +91,7 @@ impl Command {
             | Command::TestVariant { user, .. }
             | Command::StartPicker { user }
             | Command::WithdrawPicker { user } => for_user(user),
+            Command::Unlist { user, .. } => Class { version: Version::LIST_REMOVALS, ..for_user(user) },
 
             Command::Merge { user, step: MergeStep::Take(part) | MergeStep::TakeWithResponses(part, _), .. } => {
                 Class { version: part.version(), ..for_exact_id(user) }
@@ -175,6 +176,18 @@ impl Command {
         is_from_client && self.user().is_some_and(UserId::is_of_visitor)
     }
 
+    /// Returns whether the command usually comes in large numbers, for users who are not connected.
+    pub(crate) fn is_offline_write(&self) -> bool {
+        matches!(
+            self,
+            Command::SetAttributes { .. }
+                | Command::Identify { .. }
+                | Command::List { .. }
+                | Command::Unlist { .. }
+                | Command::Import { .. }
+        )
+    }
+
     /// Readdresses the command to the merge target `user`. Returns `None` if it applies only to the old ID.
     pub(crate) fn redirected(&self, user: &UserId) -> Option<Command> {
         let user = user.clone();
@@ -192,6 +205,7 @@ impl Command {
             Command::WithdrawBeforePublish { id, .. } => Command::WithdrawBeforePublish { user, id },
             Command::Reset { id, .. } => Command::Reset { user, id },
             Command::List { campaign, .. } => Command::List { user, campaign },
+            Command::Unlist { campaign, .. } => Command::Unlist { user, campaign },
             Command::SetAttributes { patch, .. } => Command::SetAttributes { user, patch },
             Command::Identify { identify, .. } => Command::Identify { user, identify: Identify { identity: Identity::Merged, ..identify } },
             Command::Track { track, .. } => Command::Track { user, track: identified(track) },

@@ -147,6 +147,10 @@ pub enum Command {
     /// A `Withdraw` that also makes a later publish a duplicate. Returns [`super::reply::Reply::Withdraw`], `Exceeded`
     /// or `NotYet`.
     WithdrawBeforePublish { user: UserId, id: EngagementId },
+
+    // Lists.
+    /// Removes a user from a campaign's list. Returns [`super::reply::Reply::List`] or `NotYet`.
+    Unlist { user: UserId, campaign: EngagementId },
 }
 
 /// A change of a user's imported completion.

@@ -146,7 +146,7 @@ pub enum MergeReply {
     Unknown,
 }
 
-/// The result of adding a user to a campaign's list.
+/// The result of adding a user to a campaign's list, or of removing one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ListReply {
     Listed,
@@ -160,6 +160,9 @@ pub enum ListReply {
     NotByName,
     /// The user is on too many lists, or the shard is full.
     Full,
+    Removed,
+    /// The user to remove was not on the list.
+    NotListed,
 }
 
 /// The result of a publish.

@@ -56,6 +56,12 @@ impl Version {
         self >= Version::EVENT_PLACEHOLDERS
     }
 
+    /// The first version that decodes a removal from a campaign's list.
+    pub(crate) const LIST_REMOVALS: Version = Version::FOURTEENTH;
+
+    /// The first version whose nodes return a campaign's list, and tell which commands would change nothing.
+    pub(crate) const BULK_READS: Version = Version::FOURTEENTH;
+
     /// A late answer is stored for 30 days, also after the delivery's record has expired.
     pub(crate) fn keeps_late_records(self) -> bool {
         self >= Version::LATE_RECORDS

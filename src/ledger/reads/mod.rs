@@ -20,3 +20,5 @@ pub mod sample;
 pub(crate) mod lookup;
 pub(crate) mod usage;
 pub mod assignment_list;
+pub mod listed_users;
+pub mod necessity;

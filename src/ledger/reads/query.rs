@@ -12,7 +12,9 @@ use super::catalog::{CampaignCopy, DefinitionPage};
 use super::explain::Explanation;
 use super::export::UserExtras;
 use super::link::{LinkQuery, LinkState};
+use super::listed_users::{ListPage, ListQuery};
 use super::lookup::{Contact, LookupPage, LookupQuery};
+use super::necessity::Necessity;
 use super::sample::{MemberPage, MemberQuery, Sample, SampleQuery};
 use crate::ledger::audit::AuditEntry;
 use crate::ledger::campaign::Campaign;
@@ -24,7 +26,7 @@ use crate::ledger::capacity::Capacity;
 use crate::ledger::features::imports;
 use crate::ledger::features::picker::{self, PickerView};
 use crate::ledger::ledger::Ledger;
-use crate::ledger::model::{EngagementId, LedgerTime, Retired, UserId, Version};
+use crate::ledger::model::{Command, EngagementId, LedgerTime, Retired, UserId, Version};
 use crate::ledger::responses::ResponseKey;
 use crate::ledger::responses::deletion::Expiry;
 use crate::ledger::targeting::attributes::Attributes;
@@ -100,6 +102,10 @@ pub enum TargetingQuery {
         campaign: EngagementId,
         users: Vec<UserId>,
     },
+    /// A page of a campaign's list. Nodes of 0.8.0 do not respond to it.
+    ListedUsers(ListQuery),
+    /// Whether each of these commands would change its user. Nodes of 0.8.0 do not respond to it.
+    Necessities(Vec<Command>),
 }
 
 /// The result of a [`TargetingQuery`].
@@ -157,6 +163,9 @@ pub enum TargetingReply {
     HasSettledContent(Option<bool>),
     ErasedAt(Vec<Option<LedgerTime>>),
     ImportedAt(Vec<Option<LedgerTime>>),
+    /// `None` if the list was freed.
+    ListedUsers(Option<ListPage>),
+    Necessities(Vec<Necessity>),
 }
 
 impl TargetingQuery {
@@ -192,6 +201,8 @@ impl TargetingQuery {
             | TargetingQuery::HasSettledContent { .. }
             | TargetingQuery::ErasedAt(_)
             | TargetingQuery::ImportedAt { .. }
+            | TargetingQuery::ListedUsers(_)
+            | TargetingQuery::Necessities(_)
             | TargetingQuery::Sample(_) => None,
         }
     }
@@ -230,6 +241,8 @@ impl Ledger {
                 TargetingReply::ImportedAt(users.iter().map(imported_at).collect())
             }
             TargetingQuery::Contacts(ids) => TargetingReply::Contacts(self.population(at).contacts(ids)),
+            TargetingQuery::ListedUsers(query) => TargetingReply::ListedUsers(self.population(at).listed_users(query)),
+            TargetingQuery::Necessities(commands) => TargetingReply::Necessities(self.population(at).necessities(commands)),
             TargetingQuery::HasSettledContent { user, id, fingerprint } => {
                 TargetingReply::HasSettledContent(self.known(user).and_then(|user| user.has_settled_content(id, *fingerprint)))
             }

@@ -86,9 +86,9 @@ pub(crate) const TESTED_MAX: usize = 10_000;
 /// A shard's users at one time. It shares its memory with the ledger, and is read without the ledger's lock.
 pub struct Population {
     pub(in crate::ledger) users: Store,
-    campaigns: Campaigns,
+    pub(super) campaigns: Campaigns,
     pub(in crate::ledger) carry: Millis,
-    at: LedgerTime,
+    pub(super) at: LedgerTime,
 }
 
 impl Ledger {

@@ -259,7 +259,15 @@ impl Store {
 
     /// Iterates over the hot users.
     pub(crate) fn iter_hot(&self) -> impl Iterator<Item = (&UserId, &User)> {
-        self.buckets.iter().flat_map(|bucket| &bucket.hot).map(|(id, user)| (id, user.as_ref()))
+        self.iter_hot_after(None)
+    }
+
+    /// Iterates over the hot users after `after`, or over all of them, in the order of [`Store::iter`].
+    pub(crate) fn iter_hot_after<'a>(&'a self, after: Option<&'a UserId>) -> impl Iterator<Item = (&'a UserId, &'a User)> {
+        let first = after.map_or(0, bucket_of);
+        let from = after.map_or(Bound::Unbounded, Bound::Excluded);
+        let rest = self.buckets[first + 1..].iter().flat_map(|bucket| &bucket.hot);
+        self.buckets[first].hot.range::<UserId, _>((from, Bound::Unbounded)).chain(rest).map(|(id, user)| (id, user.as_ref()))
     }
 
     /// Returns all entries that the expiry index should contain.

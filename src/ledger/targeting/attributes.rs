@@ -129,6 +129,11 @@ pub(crate) fn is_name(name: &str) -> bool {
     (1..=NAME_MAX_BYTES).contains(&name.len()) && !name.chars().any(char::is_control)
 }
 
+/// Returns whether removing `path` removes the attribute `name`, as `company` removes `company.plan`.
+pub(crate) fn is_at_or_below(name: &str, path: &str) -> bool {
+    name.strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+}
+
 /// Returns whether one user can hold `count` attributes whose [`json_bytes`] add up to `bytes`.
 pub(crate) fn is_within_limits(count: usize, bytes: usize) -> bool {
     count <= ATTRIBUTES_MAX && bytes < ATTRIBUTES_MAX_BYTES
@@ -254,6 +259,14 @@ impl Attributes {
     /// Returns the approximate memory use.
     pub(crate) fn bytes(&self) -> usize {
         self.0.iter().map(|(name, value)| ATTRIBUTE_BYTES + name.len() + value.heap_bytes()).sum()
+    }
+
+    /// Returns whether the patch sets a new value, or removes an attribute that exists.
+    pub(crate) fn is_changed_by(&self, patch: &AttributePatch) -> bool {
+        patch.iter().any(|(name, value)| match value {
+            Some(value) => self.get(name) != Some(value),
+            None => self.iter().any(|(known, _)| is_at_or_below(known, name)),
+        })
     }
 
     /// Returns the result of a patch under rule version 7, or `None` if it exceeds a limit.

@@ -207,7 +207,7 @@ impl Registry {
         // Shard commands must use `call_shard`.
         let user = command.user().cloned().ok_or(CallError::Unavailable)?;
         let (responder, response) = oneshot::channel();
-        if is_offline_write(&command) && !self.mailboxes.contains_key(&user) {
+        if command.is_offline_write() && !self.mailboxes.contains_key(&user) {
             self.propose_without_actor(command, responder);
         } else {
             self.send(&user, ToUser::Call(Box::new(Call { command, responder })))?;
@@ -230,7 +230,7 @@ impl Registry {
             };
             let (responder, mut response) = oneshot::channel();
             // A single publish needs the actor, which limits how much of the shard's queue one user can fill.
-            let may_skip_actor = is_offline_write(&command) || matches!(command, Command::Publish { .. });
+            let may_skip_actor = command.is_offline_write() || matches!(command, Command::Publish { .. });
             if !may_skip_actor || self.mailboxes.contains_key(&user) || for_actors.contains_key(&user) {
                 let own = for_actors.entry(user).or_default();
                 own.positions.push(submitted.len());
@@ -391,11 +391,6 @@ impl Submitted {
 struct ActorCalls {
     positions: Vec<usize>,
     calls: Vec<Call>,
-}
-
-/// Whether a command usually comes in large numbers, for users who are not connected.
-fn is_offline_write(command: &Command) -> bool {
-    matches!(command, Command::SetAttributes { .. } | Command::Identify { .. } | Command::List { .. } | Command::Import { .. })
 }
 
 #[async_trait]

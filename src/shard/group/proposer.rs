@@ -439,7 +439,7 @@ impl Proposer {
         let renews = self.jumps.renewed < self.jumps.seen;
         let upgrade = self.upgrade_for(&waiting);
         // An import fills the queue by design, so its own delay does not indicate overload.
-        let is_awaited = |command: &Command| command.user().is_some() && !matches!(command, Command::Identify { .. });
+        let is_awaited = |command: &Command| command.user().is_some() && !command.is_offline_write();
         let due_at = waiting.iter().filter(|queued| is_awaited(&queued.command)).map(|queued| queued.due_at).min();
         let advance_count = if advance.is_some() { self.pace.start(self.workload(&waiting)) } else { 0 };
         let count = waiting.len() + advance_count + [renews, upgrade.is_some()].into_iter().map(usize::from).sum::<usize>();

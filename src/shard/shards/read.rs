@@ -169,6 +169,14 @@ impl Read for Shards {
                 let ids = ids.clone();
                 self.scan(*shard, move |population| TargetingReply::Contacts(population.contacts(&ids))).await
             }
+            Query::Targeting(shard, TargetingQuery::ListedUsers(query)) => {
+                let query = query.clone();
+                self.scan(*shard, move |population| TargetingReply::ListedUsers(population.listed_users(&query))).await
+            }
+            Query::Targeting(shard, TargetingQuery::Necessities(commands)) => {
+                let commands = commands.clone();
+                self.scan(*shard, move |population| TargetingReply::Necessities(population.necessities(&commands))).await
+            }
             Query::UsersWith { .. } => {
                 let searching = async {
                     let _permit = self.searches.acquire().await.map_err(|_| ReadError)?;
