@@ -14,8 +14,8 @@ use crate::protocol::code::Code;
 
 use super::admin::{backup, cluster, formats, metrics, replicas, shed};
 use super::api::{
-    audiences, audit as audit_log, batch, bulk, campaigns, connections, events, key, lists, merge, outcomes, picker, publish, readers,
-    response_changes, sample_token, settings, targeting, topics, user_export, user_search, users, webhooks,
+    attribute_import, audiences, audit as audit_log, batch, bulk, campaigns, connections, events, key, lists, merge, outcomes, picker,
+    publish, readers, response_changes, sample_token, settings, targeting, topics, user_export, user_search, users, webhooks,
 };
 use super::middleware::audit::{self, Action, AuditRule, Target};
 use super::middleware::auth::Grant;
@@ -66,7 +66,7 @@ const LINKS_ROUTE: &str = "/v1/campaigns/{id}/links";
 const CAMPAIGN_PUT_ROUTE: (Method, &str) = (Method::PUT, "/v1/campaigns/{id}");
 
 /// The routes that the audit log records. A handler can replace the action with [`audit::set_action`].
-const AUDITED_ROUTES: [(Method, &str, Action, Target); 30] = [
+const AUDITED_ROUTES: [(Method, &str, Action, Target); 31] = [
     (Method::POST, "/v1/sso/sign-out", Action::Always("sso.sign_out"), Target::SetByHandler),
     (Method::PUT, "/v1/settings", Action::Always("settings.update"), Target::SetByHandler),
     (Method::PUT, "/v1/topics", Action::Always("topics.update"), Target::SetByHandler),
@@ -79,6 +79,7 @@ const AUDITED_ROUTES: [(Method, &str, Action, Target); 30] = [
     (Method::DELETE, "/v1/campaigns/{id}", Action::Always("campaign.delete"), Target::Path),
     (Method::POST, "/v1/campaigns/{id}/launch", Action::Always("campaign.launch"), Target::Path),
     (Method::POST, "/v1/campaigns/{id}/users", Action::Always("campaign.add_users"), Target::Path),
+    (Method::GET, "/v1/campaigns/{id}/users", Action::Always("campaign.export"), Target::Path),
     (Method::POST, "/v1/campaigns/{id}/finished", Action::SetByHandler, Target::Path),
     (Method::POST, "/v1/campaigns/{id}/links", Action::Always("campaign.links"), Target::Path),
     (Method::POST, "/v1/campaigns/{id}/test", Action::Always("campaign.test"), Target::Path),
@@ -201,6 +202,7 @@ pub static ROUTES: &[ApiRoute] = &[
         handler: || web::get().to(user_export::responses),
     },
     ApiRoute { path: "/v1/attributes", method: Method::GET, access: READERS, handler: || web::get().to(audiences::attributes) },
+    ApiRoute { path: "/v1/attributes", method: Method::PATCH, access: PUBLISHERS, handler: || web::patch().to(attribute_import::import) },
     ApiRoute {
         path: "/v1/audiences/estimate",
         method: Method::POST,
@@ -258,7 +260,13 @@ pub static ROUTES: &[ApiRoute] = &[
         path: "/v1/campaigns/{id}/users",
         method: Method::POST,
         access: PUBLISHERS_AND_EDITORS,
-        handler: || web::post().to(campaigns::users),
+        handler: || web::post().to(campaigns::listed::change),
+    },
+    ApiRoute {
+        path: "/v1/campaigns/{id}/users",
+        method: Method::GET,
+        access: PUBLISHERS_AND_READERS,
+        handler: || web::get().to(campaigns::listed::get).wrap(Compress::default()).wrap(from_fn(outcomes::without_identity)),
     },
     ApiRoute {
         path: "/v1/campaigns/{id}/finished",

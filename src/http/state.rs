@@ -20,6 +20,7 @@ use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::ledger::{Applied, Command};
 use crate::protocol::api::publish::Notice;
 use crate::protocol::code::Code;
+use crate::services::campaigns::HOME;
 use crate::services::tracking::Events;
 
 use super::middleware::address_rate::AddressRate;
@@ -35,7 +36,7 @@ use crate::runtime::Lane;
 use crate::runtime::admission::overload::Overload;
 
 /// Longest chain of merged IDs to follow.
-const IDS_MAX: usize = 16;
+pub(super) const IDS_MAX: usize = 16;
 
 /// Constructor arguments of [`Api`].
 pub struct ApiParts {
@@ -155,6 +156,17 @@ impl Api {
             self.upgraded_shards.insert(shard);
         }
         Ok(version)
+    }
+
+    /// Returns whether all members understand the commands and reads of a rule version. An older one would not respond.
+    pub(super) async fn supports(&self, version: Version) -> Result<bool, ReadError> {
+        // The version of a member that is down may be unknown here, but a shard only has rules that all members support.
+        Ok(self.users.supported_version() >= version || self.rules(HOME).await? >= version)
+    }
+
+    /// Rejects a request that needs a rule version which some member lacks.
+    pub(super) async fn require(&self, version: Version) -> Result<(), Problem> {
+        if self.supports(version).await? { Ok(()) } else { Err(self.unavailable(CallError::TooNew)) }
     }
 
     /// Follows merges to the user's current ID.

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::ProposeError;
 use crate::ledger::model::engagement::{Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
+use crate::ledger::model::version::Version;
 use crate::ledger::{Applied, Command};
 
 /// Why a call failed. Every call is safe to retry except a notice, which is not idempotent.
@@ -39,6 +40,11 @@ impl From<ProposeError> for CallError {
 /// Routes calls to users and shards.
 #[async_trait]
 pub trait Users: Send + Sync {
+    /// Returns the newest rule version that every node which may get a call is known to support.
+    fn supported_version(&self) -> Version {
+        Version::NEWEST
+    }
+
     /// Submits a user's command, and waits until it is applied and its effects are dispatched.
     async fn call(&self, command: Command) -> Result<Applied, CallError>;
     /// Submits the commands of users of one shard together and in order, and returns the result of each. No command

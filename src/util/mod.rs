@@ -1,6 +1,7 @@
 //! Small helpers for time, randomness, retries, blocking work, exports and embedded files.
 
 pub mod backoff;
+pub(crate) mod batches;
 pub(crate) mod blocking;
 pub(crate) mod bundles;
 pub mod clock;

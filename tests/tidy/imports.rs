@@ -10,6 +10,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("util/clock", "ledger"),
     ("util/rng", ""),
     ("util/backoff", "util/rng"),
+    ("util/batches", ""),
     ("util/blocking", "util/clock"),
     ("util/bundles", ""),
     ("util/export", ""),
@@ -51,7 +52,7 @@ const ALLOWED: &[(&str, &str)] = &[
         "http",
         "services/campaigns services/merges services/tracking services/outcome_feed services/webhooks edge session protocol \
          services/audiences interfaces ledger config telemetry telemetry/traces util/blocking util/bundles util/clock util/export util/rng \
-         services/notes services/response_feed runtime util/json_text util/plural lists",
+         services/notes services/response_feed runtime util/batches util/json_text util/plural lists",
     ),
     (
         "node",
@@ -69,7 +70,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "cli",
         "tools/bench tools/demo tools/history tools/local_cluster backup client config node telemetry mutant util/backoff util/clock \
-         util/bundles util/export util/input util/json_text util/local_address util/plural lists",
+         util/batches util/bundles util/export util/input util/json_text util/local_address util/plural lists",
     ),
     ("lib", ""),
     ("main", "cli"),

@@ -313,6 +313,10 @@ fn time_left(deadline: Instant) -> Duration {
 
 #[async_trait]
 impl Users for Router {
+    fn supported_version(&self) -> Version {
+        self.parts.peers.version()
+    }
+
     async fn call(&self, command: Command) -> Result<Applied, CallError> {
         let mut command = command;
         for _ in 0..IDS_MAX {

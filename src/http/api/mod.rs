@@ -26,6 +26,8 @@ pub(super) mod readers;
 pub(super) mod webhooks;
 pub(super) mod batch;
 mod batch_erasures;
+pub(super) mod attribute_import;
+mod bulk_writes;
 pub(super) mod audit;
 pub(super) mod settings;
 pub(super) mod topics;

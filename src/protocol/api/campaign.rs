@@ -278,12 +278,19 @@ pub(crate) fn patch(body: &[u8]) -> Result<Change, BodyError> {
     }
 }
 
-/// Parses the list of users to add to a campaign. Each invalid ID gets its own error.
+/// The body of a request that adds users to a campaign's list, or removes them.
+pub(crate) struct ListChange {
+    pub users: Vec<Result<UserId, BodyError>>,
+    pub is_undo: bool,
+}
+
+/// Parses a change of a campaign's list. Each invalid ID gets its own error.
 ///
 /// # Errors
 /// [`BodyError`] if the body as a whole is invalid.
-pub(crate) fn users(body: &[u8]) -> Result<Vec<Result<UserId, BodyError>>, BodyError> {
-    each_user(&Fields::read(body, &["users"])?, user_of)
+pub(crate) fn users(body: &[u8]) -> Result<ListChange, BodyError> {
+    let fields = Fields::read(body, &["users", "undo"])?;
+    Ok(ListChange { users: each_user(&fields, user_of)?, is_undo: fields.flag("undo")? })
 }
 
 /// Parses a request for links: the users, and how long the links are valid.

@@ -11,6 +11,7 @@ pub(crate) mod publish;
 pub(crate) mod bulk;
 pub(crate) mod campaign;
 pub(crate) mod targeting;
+pub(crate) mod attribute_import;
 pub(crate) mod mistakes;
 mod operands;
 pub(crate) mod settings;

@@ -19,6 +19,7 @@ mod follow_ups;
 mod history;
 mod launch;
 mod links;
+mod listed_users;
 mod maintenance;
 mod responses;
 mod retention;
@@ -52,8 +53,8 @@ use crate::ledger::campaign::registry::{CampaignFilter, CampaignView, KNOWN_MAX,
 use crate::ledger::campaign::revisions::Edit;
 use crate::ledger::campaign::totals::Totals;
 use crate::ledger::campaign::{Campaign, CampaignReply, Change, Fixed};
-use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
-use crate::ledger::model::reply::{ListReply, Reply};
+use crate::ledger::model::ids::{EngagementId, ShardId};
+use crate::ledger::model::reply::Reply;
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::telemetry::names;
 use crate::util::clock;
@@ -302,17 +303,6 @@ impl Campaigns {
     pub async fn settings(&self, id: &EngagementId) -> Result<Arc<Campaign>, CampaignError> {
         let found = self.parts.read.campaigns(HOME, &CampaignFilter::Whole(id.clone())).await?;
         found.into_iter().next().map(|view| view.campaign).ok_or(CampaignError::NotFound)
-    }
-
-    /// Adds a user to a campaign's list.
-    ///
-    /// # Errors
-    /// [`CallError`].
-    pub async fn list(&self, user: UserId, campaign: &EngagementId) -> Result<ListReply, CallError> {
-        match self.parts.users.call(Command::List { user, campaign: campaign.clone() }).await?.reply {
-            Reply::List(reply) => Ok(reply),
-            _ => Err(CallError::Unknown),
-        }
     }
 
     /// Returns each user's latest answer. `campaign` must include its payload.

@@ -200,7 +200,7 @@ pub(crate) struct CampaignEngagement {
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = TotalsAnswer)]
 pub(crate) struct TotalsBody {
-    /// Users added to a `listed` audience.
+    /// Users added to a `listed` audience, minus those removed from it.
     pub listed: i64,
     /// Users whose delivery has not been offered yet.
     pub waiting: i64,

@@ -8,7 +8,7 @@ use futures_util::{StreamExt as _, stream};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::{IN_FLIGHT_MAX, Size, read, to_problem};
+use super::{Size, read, to_problem};
 use crate::http::middleware::{audit, warnings};
 use crate::http::problem::Problem;
 use crate::http::request::input::{self, Run};
@@ -29,6 +29,8 @@ use crate::services::audiences;
 use crate::services::campaigns::{CampaignError, Campaigns};
 use crate::util::{clock, plural};
 
+/// Limit on users that one request marks concurrently. Each occupies a slot in the queues of the user and the shard.
+const IN_FLIGHT_MAX: usize = 512;
 /// How far the caller's clock may be ahead.
 const CLOCK_SKEW_MAX: Millis = Millis(1_000);
 const LEDGER_FULL: &str = "the ledger of the user's shard is too full, and the rest is reserved for deliveries; \

@@ -11,6 +11,7 @@ pub(crate) mod experiment;
 pub(crate) mod assignments;
 pub(crate) mod links;
 pub(crate) mod finished;
+pub(crate) mod listed;
 mod bodies;
 mod columns;
 mod included;
@@ -24,58 +25,20 @@ mod view_warnings;
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use futures_util::future::try_join;
-use futures_util::{StreamExt as _, stream};
-use serde::Serialize;
-use utoipa::ToSchema;
 
+use crate::ledger::campaign::Change;
 use crate::ledger::campaign::registry::CatalogScope;
-use crate::ledger::campaign::{Audience, CampaignState, Change};
-use crate::ledger::model::ids::{EngagementId, UserId};
-use crate::ledger::model::reply::ListReply;
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::ids::EngagementId;
 use crate::protocol::api::campaign;
-use crate::protocol::api::fields::BodyError;
 use crate::protocol::code::Code;
 use crate::services::campaigns::{CampaignError, Campaigns, field_of};
-use crate::util::clock;
 
 use self::bodies::{CampaignBody, CampaignsBody};
 use crate::http::middleware::{audit, warnings};
 use crate::http::problem::Problem;
 use crate::http::request::{body, input};
-use crate::http::spec::openapi::{enums, schemas};
+use crate::http::spec::openapi::schemas;
 use crate::http::state::Api;
-
-/// Limit on users that one request adds concurrently. Each occupies a slot in the queues of the user and the shard.
-const IN_FLIGHT_MAX: usize = 512;
-const LIST_FULL: &str = "the rest of the shard's ledger is reserved for deliveries, or the user is on too many lists; \
-    hint: end or archive campaigns, or raise limits.ledger_bytes_per_shard";
-
-/// Results of adding users to a campaign, in request order.
-#[derive(Clone, Debug, Serialize, ToSchema)]
-#[schema(as = ListedAnswer)]
-pub(crate) struct ListedBody {
-    pub results: Vec<ListedResult>,
-}
-
-/// Result of adding one user to a campaign.
-#[derive(Clone, Debug, Serialize, ToSchema)]
-pub(crate) struct ListedResult {
-    /// `null` if the user ID is invalid.
-    #[schema(value_type = Option<String>)]
-    pub user: Option<UserId>,
-    /// `listed` if the user was added, `duplicate` if the user was already listed, or `error` (see `code`).
-    #[schema(schema_with = enums::listed_status)]
-    pub status: &'static str,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(schema_with = enums::code_option)]
-    pub code: Option<&'static str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub detail: Option<String>,
-    /// Seconds to wait before retrying. Present only if a retry can succeed.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub retry_after: Option<u64>,
-}
 
 pub(crate) fn to_problem(api: &Api, error: CampaignError) -> Problem {
     let code = match error {
@@ -214,69 +177,4 @@ pub(crate) async fn list(campaigns: web::Data<Campaigns>, request: HttpRequest) 
     };
     let (all, storage) = try_join(campaigns.catalog(scope), campaigns.storage_for(scope)).await?;
     Ok(HttpResponse::Ok().json(CampaignsBody::new(all, &storage)))
-}
-
-/// Add users to a campaign
-///
-/// The campaign's audience must be `listed`. Send as many requests as needed. Idempotent.
-#[utoipa::path(
-    post, path = "/v1/campaigns/{id}/users", tag = "campaigns", operation_id = "listPeople",
-    params(schemas::CampaignPath),
-    request_body(content = schemas::CampaignUsers),
-    responses(
-        (status = 200, description = "One result per user, in order.", body = ListedBody),
-        (status = 404, description = "`not_found`: the campaign does not exist."),
-        (status = 409, description = "`campaign_ended`: the campaign has ended."),
-    ),
-)]
-pub(crate) async fn users(
-    api: web::Data<Api>,
-    campaigns: web::Data<Campaigns>,
-    request: HttpRequest,
-    payload: web::Payload,
-) -> Result<HttpResponse, Problem> {
-    let _permit = api.limits.batches.enter()?;
-    let id = input::campaign(&request)?;
-    let body = read(&api, &request, payload, Size::BulkPublish).await?;
-    let parsed_users = campaign::users(&body)?;
-    let view = campaigns.get(&id).await.map_err(|error| to_problem(&api, error))?;
-    if view.campaign.state(LedgerTime(clock::cluster_ms())) == CampaignState::Ended {
-        return Err(to_problem(&api, CampaignError::Ended));
-    }
-    if view.campaign.spec().audience != Audience::Listed {
-        return Err(BodyError::bad(
-            "users",
-            "cannot be added because the campaign's `audience` is not \"listed\"; hint: PUT the campaign with that audience",
-        )
-        .into());
-    }
-    let (api, campaigns, id) = (&api, &campaigns, &id);
-    let name = |parsed: Result<UserId, BodyError>| async move {
-        let user = match parsed {
-            Ok(user) => user,
-            Err(error) => return ListedResult::to_problem(None, &error.into()),
-        };
-        let problem = match campaigns.list(user.clone(), id).await {
-            Ok(ListReply::Listed) => return ListedResult::done(user, "listed"),
-            Ok(ListReply::Duplicate) => return ListedResult::done(user, "duplicate"),
-            Ok(ListReply::Unknown) => to_problem(api, CampaignError::NotFound),
-            Ok(ListReply::Ended | ListReply::NotByName) => to_problem(api, CampaignError::Ended),
-            Ok(ListReply::Full) => Problem::new(Code::BufferFull, LIST_FULL),
-            Err(error) => api.unavailable(error),
-        };
-        ListedResult::to_problem(Some(user), &problem)
-    };
-    let results = stream::iter(parsed_users).map(name).buffered(IN_FLIGHT_MAX).collect().await;
-    Ok(HttpResponse::Ok().json(ListedBody { results }))
-}
-
-impl ListedResult {
-    fn done(user: UserId, status: &'static str) -> ListedResult {
-        ListedResult { user: Some(user), status, code: None, detail: None, retry_after: None }
-    }
-
-    fn to_problem(user: Option<UserId>, problem: &Problem) -> ListedResult {
-        let (code, detail) = (Some(problem.code().name()), Some(problem.detail().to_owned()));
-        ListedResult { user, status: "error", code, detail, retry_after: problem.retry_after_seconds() }
-    }
 }

@@ -99,8 +99,8 @@ pub(crate) fn of_api() -> Vec<(&'static str, Object)> {
         (
             "ListedStatus",
             one_of(
-                "`listed`: the user was added. `duplicate`: the user was already listed. `error`: see `code`.",
-                &["listed", "duplicate", "error"],
+                "`listed`: the user was added. `duplicate`: the user was already listed. With `undo`, `removed`: the user was removed, and `unchanged`: the user was not listed. `error`: see `code`.",
+                &["listed", "duplicate", "removed", "unchanged", "error"],
             ),
         ),
         ("HealthState", one_of("`unavailable` if a shard rejects writes, and `degraded` for any other problem.", &HealthState::ALL)),
@@ -201,6 +201,11 @@ pub fn attributes() -> Object {
 /// Schema of a user's stored attributes.
 pub(crate) fn stored_attributes() -> Object {
     values_by_name("The user's stored attributes.", OneOfBuilder::new())
+}
+
+/// Schema of a change of attributes.
+pub(crate) fn attribute_patch() -> Ref {
+    Ref::from_schema_name("AttributePatch")
 }
 
 /// Schema of the types that an attribute has.

@@ -58,7 +58,7 @@ const OPTIONAL_BODY_OPERATION: &str = "signOut";
 
 /// Common error statuses that an operation never returns, because it has no input, needs no quorum, allows every role,
 /// or reports errors per item.
-const NEVER: [(&str, &[&str]); 28] = [
+const NEVER: [(&str, &[&str]); 29] = [
     ("previewLink", &["403"]),
     ("previewSurvey", &["403"]),
     ("createSampleToken", &["503"]),
@@ -81,6 +81,7 @@ const NEVER: [(&str, &[&str]); 28] = [
     ("campaignDefinition", &["403"]),
     ("campaignRevisions", &["403"]),
     ("appliedCampaign", &["403"]),
+    ("campaignUsers", &["403"]),
     ("getAttributes", &["403"]),
     ("explainCampaigns", &["403"]),
     ("estimateAudience", &["403"]),

@@ -5,8 +5,8 @@ use utoipa::OpenApi;
 use super::extra_routes;
 use crate::http::admin::{backup, cluster, formats, metrics, replicas, shed};
 use crate::http::api::{
-    audiences, audit, batch, bulk, campaigns, connections, events, key, lists, merge, outcomes, picker, publish, readers, response_changes,
-    sample_token, settings, targeting, topics, user_export, user_search, users, webhooks,
+    attribute_import, audiences, audit, batch, bulk, campaigns, connections, events, key, lists, merge, outcomes, picker, publish, readers,
+    response_changes, sample_token, settings, targeting, topics, user_export, user_search, users, webhooks,
 };
 use crate::http::{sso, survey_page, visitors};
 
@@ -46,7 +46,8 @@ pub(super) static ALL: &[fn() -> utoipa::openapi::OpenApi] = documents![
     campaigns::applied::get,
     campaigns::patch,
     campaigns::delete,
-    campaigns::users,
+    campaigns::listed::change,
+    campaigns::listed::get,
     campaigns::finished::mark,
     lists::read,
     lists::known,
@@ -61,6 +62,7 @@ pub(super) static ALL: &[fn() -> utoipa::openapi::OpenApi] = documents![
     merge::merge,
     targeting::attributes,
     targeting::patch_attributes,
+    attribute_import::import,
     targeting::track,
     targeting::explain,
     targeting::test,

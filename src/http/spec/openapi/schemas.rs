@@ -194,12 +194,31 @@ pub(crate) struct CampaignPause {
     winner: Option<String>,
 }
 
-/// Users to add to a campaign.
+/// Users to add to a campaign, or to remove from it.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct CampaignUsers {
     #[schema(max_items = 10_000)]
     users: Vec<String>,
+    /// Removes these users instead.
+    undo: Option<bool>,
+}
+
+/// Changes of many users' attributes.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct AttributeImport {
+    #[schema(max_items = 10_000)]
+    items: Vec<AttributeImportItem>,
+}
+
+/// A change of one user's attributes.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct AttributeImportItem {
+    user: String,
+    #[schema(schema_with = enums::attribute_patch, required = true)]
+    attributes: String,
 }
 
 /// Users who have finished a campaign in another tool.
