@@ -111,6 +111,11 @@ impl Download {
         self.print(self.target.api(Permission::Read)?.campaign_assignments(&self.id, media_type).await?).await
     }
 
+    pub(super) async fn users(&self) -> anyhow::Result<()> {
+        let media_type = self.media_type()?;
+        self.print(self.target.api(Permission::AnyRole)?.campaign_users(&self.id, media_type).await?).await
+    }
+
     fn media_type(&self) -> anyhow::Result<&'static str> {
         if self.xlsx {
             ensure!(!io::stdout().is_terminal(), "a workbook cannot be shown in a terminal; hint: add `> results.xlsx`");

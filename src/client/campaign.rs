@@ -356,12 +356,7 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`] if the whole request fails. Each [`ManyItem`] reports its own result.
     pub async fn list_people(&self, id: &str, users: &[String]) -> Result<Vec<ManyItem>, ApiError> {
-        #[derive(Deserialize)]
-        struct Results {
-            results: Vec<ManyItem>,
-        }
-        let request = self.request(Method::POST, &format!("{}/users", path(id))).json(&json!({ "users": users }));
-        self.json::<Results>(request).await.map(|response| response.results)
+        self.change_list(id, &json!({ "users": users })).await
     }
 
     /// Streams a campaign's answers: `GET /v1/campaigns/{id}/answers`.

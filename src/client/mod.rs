@@ -52,6 +52,7 @@ pub mod credential;
 mod address;
 mod settings;
 mod links;
+mod listed;
 #[cfg(feature = "server")]
 mod lists;
 
@@ -72,6 +73,7 @@ pub use experiment::{CampaignGoal, CampaignVariant, Experiment, VariantResult};
 pub use health::{ClusterHealth, HealthProblem, HealthState};
 pub use hello::{Ack, ClientMessage, Hello, Key};
 pub use links::{Link, Links, Visitor};
+pub use listed::ListedUser;
 pub use members::Copied;
 pub use message::{Bye, Confirm, Notice, Offer, Progress, Received, Refusal, Requested, ServerMessage, Update, Welcome, Window, Withdraw};
 pub use outbox::{Outbox, OutboxFull};
@@ -86,4 +88,4 @@ pub use results::{
 pub use revisions::{AppliedCampaign, CampaignDefinition, CampaignRevision, PutCondition, SaveOptions};
 pub use settings::{Cap, TeamSettings};
 pub use stream::EventStream;
-pub use targeting::{CampaignExplanation, Track, Tracked, UserAttributes};
+pub use targeting::{CampaignExplanation, ImportedAttributes, RejectedAttributes, Track, Tracked, UserAttributes};

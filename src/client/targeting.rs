@@ -14,6 +14,26 @@ pub struct UserAttributes {
     pub attributes: Map<String, Value>,
 }
 
+/// The result of [`Api::import_attributes`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ImportedAttributes {
+    pub updated: u64,
+    /// The number of users who already had the values.
+    pub unchanged: u64,
+    pub rejected: Vec<RejectedAttributes>,
+}
+
+/// An item that is invalid or exceeds a limit.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct RejectedAttributes {
+    /// The item's position in the request, starting at 0.
+    pub index: usize,
+    pub code: String,
+    pub detail: String,
+}
+
 /// An event for [`Api::track`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
@@ -95,6 +115,24 @@ impl Api {
     /// Returns [`ApiError`]. Codes include `too_large`.
     pub async fn set_attributes(&self, user: &str, changes: &Map<String, Value>) -> Result<UserAttributes, ApiError> {
         self.json(self.request(Method::PATCH, &path(user, "attributes")).json(changes)).await
+    }
+
+    /// Like [`Api::set_attributes`], for up to 10,000 pairs of a user and a JSON object: `PATCH /v1/attributes`.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`] if the whole request fails. It is then safe to send it again.
+    pub async fn import_attributes<A: Serialize>(&self, items: &[(&str, A)]) -> Result<ImportedAttributes, ApiError> {
+        #[derive(Serialize)]
+        struct Items<'a, A> {
+            items: Vec<Item<'a, A>>,
+        }
+        #[derive(Serialize)]
+        struct Item<'a, A> {
+            user: &'a str,
+            attributes: &'a A,
+        }
+        let body = Items { items: items.iter().map(|(user, attributes)| Item { user, attributes }).collect() };
+        self.json(self.request(Method::PATCH, "/v1/attributes").json(&body)).await
     }
 
     /// Sends an event, which may trigger campaigns: `POST /v1/users/{user}/events`.

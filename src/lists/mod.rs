@@ -12,6 +12,8 @@
 //! | The rows that are users | `classify`, `ids`, `table` |
 //! | The rows with the values that the user has chosen | `filter` |
 //! | Who finished a campaign, and when | `finished` |
+//! | The users' attributes, and their types | `attributes` |
+//! | Signs that the file was cut off | `file_end` |
 //! | The IDs that the cluster knows | `known` |
 
 mod question;
@@ -26,6 +28,8 @@ mod table;
 mod columns;
 mod filter;
 mod finished;
+pub(crate) mod attributes;
+mod file_end;
 pub(crate) mod known;
 #[cfg(test)]
 mod tests;
@@ -33,6 +37,7 @@ mod tests;
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use self::file_end::FileEnd;
 pub(crate) use self::finished::DateOrder;
 pub(crate) use self::question::{Answers, ListError, Question, Topic, UnclearRows};
 use self::rows::Row;
@@ -50,6 +55,8 @@ pub(crate) enum Purpose {
     Merge,
     /// The users are marked as finished, at the dates in the list.
     Finished { now_ms: u64 },
+    /// The other columns are stored as the users' attributes.
+    Attributes,
 }
 
 /// A list that was read.
@@ -58,9 +65,10 @@ pub(crate) struct List {
     pub table: Table,
     /// The distinct users, in the order of the file.
     user_rows: Vec<UserRow>,
-    /// The rows without a valid date.
+    /// The rows without a valid date, or without usable attributes.
     pub rejected: Vec<Rejection>,
     pub report: Report,
+    end: FileEnd,
 }
 
 /// A user's place in the table, and their finish time.
@@ -102,19 +110,21 @@ pub(crate) fn read(bytes: &[u8], purpose: Purpose, answers: &Answers, limits: Si
     let text = Text::decode(bytes, answers.encoding)?;
     let mut report = Report::default();
     let mut table = table::read(&text, answers, limits, &mut report)?;
-    if purpose == Purpose::Merge {
+    let end = FileEnd::of(&text, &table);
+    if matches!(purpose, Purpose::Merge | Purpose::Attributes) {
         table.check_all_cells(&text)?;
     }
     filter::select_rows(&mut table, &text, &answers.filters, &mut report)?;
     let (user_rows, rejected) = match purpose {
         Purpose::Finished { now_ms } if !table.rows.is_empty() => finished::read(&table, &text, answers, now_ms, &mut report)?,
+        Purpose::Attributes => attributes::read(&table, end, &mut report)?,
         _ => (table.distinct_users(), Vec::new()),
     };
     let duplicate_count = table.rows.len() - user_rows.len() - rejected.len();
     if duplicate_count > 0 {
         report.notes.push(format!("ignored {}", count(duplicate_count as u64, "duplicate")));
     }
-    let mut list = List { table, user_rows, rejected, report };
+    let mut list = List { table, user_rows, rejected, report, end };
     list.report.notes.insert(0, list.summary());
     Ok(list)
 }

@@ -27,6 +27,8 @@ pub(crate) struct Table {
     pub delimiter: char,
     /// An ID can have several rows.
     pub(super) rows: Vec<Row>,
+    /// The cells of the header, without blank ones at its end. Empty if there is no header.
+    pub(super) header: Vec<String>,
     /// The line of the header.
     pub(super) header_line: Option<usize>,
     /// Describes where the IDs are, such as `column 2 ("user_id")`.
@@ -37,7 +39,19 @@ impl Table {
     /// Returns a table of IDs that has no rows.
     pub(crate) fn empty() -> Table {
         let names = vec![ID_COLUMN_NAME.to_owned()];
-        Table { names, id_column: 0, delimiter: ',', rows: Vec::new(), header_line: None, source: "the list".to_owned() }
+        Table {
+            names,
+            id_column: 0,
+            delimiter: ',',
+            rows: Vec::new(),
+            header: Vec::new(),
+            header_line: None,
+            source: "the list".to_owned(),
+        }
+    }
+
+    pub(crate) fn has_header(&self) -> bool {
+        self.header_line.is_some()
     }
 
     pub(super) fn id<'a>(&self, row: &'a Row) -> &'a str {
@@ -114,6 +128,7 @@ pub(super) fn read(text: &Text<'_>, answers: &Answers, limits: SizeLimits, repor
         id_column: layout.column,
         delimiter: char::from(delimiter),
         rows: Vec::new(),
+        header: header.into_iter().flat_map(Row::trimmed).map(str::to_owned).collect(),
         header_line: header.map(|row| row.line),
         source: if is_every_cell { "every cell".to_owned() } else { describe_column(header, layout.column) },
     };

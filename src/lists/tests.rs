@@ -228,3 +228,14 @@ async fn column_is_doubted_only_if_another_has_far_more_known_users() {
         assert_eq!(doubt(known).await, None, "{known:?}");
     }
 }
+
+#[test]
+fn file_seems_cut_off_only_with_evidence() {
+    let missing = ["u35".to_owned()];
+    for file in ["user_id\nu1\nu3", "plan,user_id\npro,u1\npro,u3", "user_id,plan,seats\nu1,pro,3\nu2,pr"] {
+        assert!(list(file, &[]).seems_cut_off(&missing), "{file:?}");
+    }
+    for file in ["user_id\nu1\nu3\n", "user_id\nu1\nu2", "user_id,plan\nu1,pro\nu3,pro", "user_id,plan,seats\nu1,pro,3\nu2,,"] {
+        assert!(!list(file, &[]).seems_cut_off(&missing), "{file:?}");
+    }
+}

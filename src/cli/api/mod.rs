@@ -3,6 +3,7 @@
 pub(super) mod publish;
 pub(super) mod user;
 mod user_erase;
+mod user_import;
 mod user_reset;
 mod user_withdraw;
 pub(super) mod audience;

@@ -1,9 +1,10 @@
-//! `engage user`: reads and sets attributes, sends events, explains which campaigns a user gets, and resets and erases users.
+//! `engage user`: reads, sets and imports attributes, sends events, explains campaigns, and resets and erases users.
 
 use clap::{Args, Subcommand};
 use serde_json::{Map, Value};
 
 use super::user_erase::Erase;
+use super::user_import::Import;
 use super::user_reset::Reset;
 use super::user_withdraw::Withdraw;
 use crate::cli::target::{Permission, Target};
@@ -20,6 +21,8 @@ pub(in crate::cli) struct Users {
 enum UserVerb {
     /// Show or change a user's stored attributes
     Attributes(Attributes),
+    /// Store the columns of a CSV as its users' attributes; an empty cell changes nothing
+    Import(Import),
     /// Send an event for a user, which may trigger campaigns
     Track(TrackEvent),
     /// Show why each campaign is or is not shown to a user
@@ -72,6 +75,7 @@ impl Users {
     pub(in crate::cli) async fn run(&self) -> anyhow::Result<()> {
         match &self.verb {
             UserVerb::Attributes(attributes) => attributes.run().await,
+            UserVerb::Import(import) => import.run().await,
             UserVerb::Track(track) => track.run().await,
             UserVerb::Explain(args) => explain(args).await,
             UserVerb::Withdraw(withdraw) => withdraw.run().await,

@@ -1,20 +1,25 @@
-//! `engage campaign add`: adds users to a listed audience.
+//! `engage campaign add`: adds users to a listed audience, removes them, or replaces the whole list.
 
 use std::path::PathBuf;
 
 use anyhow::{Context as _, bail};
 use clap::Args;
+use serde::Serialize;
 
+use super::OutputOptions;
+use super::replacement::Replacement;
 use crate::cli::polling::with_retries;
-use crate::cli::target::{Permission, Target};
+use crate::cli::progress::ProgressDisplay;
+use crate::cli::target::Permission;
 use crate::cli::user_list::{self, ListFile, ListOptions};
-use crate::cli::{output, value_parsers};
-use crate::lists::Purpose;
+use crate::cli::{escape, output, value_parsers};
+use crate::client::{Api, ApiError, ManyItem, Problem};
+use crate::lists::{List, Purpose, Rejection};
 
 /// The maximum number of users per request.
 pub(super) const BATCH_USERS_MAX: usize = 10_000;
-/// A full ledger rejects all further users with the same message, which is printed only this often.
-const SHOWN_WITHOUT_ROOM_MAX: u64 = 20;
+/// The error code for a user whose shard has no leader.
+const UNAVAILABLE: &str = "unavailable";
 
 #[derive(Debug, Args)]
 pub(super) struct Add {
@@ -29,61 +34,138 @@ pub(super) struct Add {
     file: Option<PathBuf>,
     #[command(flatten)]
     list_options: ListOptions,
+    /// Also remove every other user from the list
+    #[arg(long)]
+    replace: bool,
+    /// With --replace, remove users without asking, even over half of the list
+    #[arg(short, long)]
+    yes: bool,
+    /// Remove these users from the list instead
+    #[arg(long, conflicts_with = "replace")]
+    undo: bool,
     #[command(flatten)]
-    target: Target,
+    options: OutputOptions,
+}
+
+#[derive(Clone, Copy)]
+enum Change {
+    Add,
+    Remove,
+}
+
+#[derive(Default, Serialize)]
+struct Report {
+    added: u64,
+    removed: u64,
+    /// The named users who were already listed, or with `--undo` were not listed.
+    unchanged: u64,
+    rejected: Vec<Rejection>,
 }
 
 impl Add {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
-        let api = self.target.api(Permission::ManageCampaigns)?;
+        let api = self.options.target.api(Permission::ManageCampaigns)?;
+        let file = match &self.file {
+            Some(path) => Some(ListFile::open(path, Purpose::Ids, self.list_options.answers())?.read_and_check(&api).await?),
+            None => None,
+        };
         let mut users = self.users.clone();
-        if let Some(file) = &self.file {
-            users.extend(ListFile::open(file, Purpose::Ids, self.list_options.answers())?.read_and_check(&api).await?.ids());
-        }
-        if users.is_empty() {
+        users.extend(file.iter().flat_map(List::ids));
+        // A query without rows still writes its header, and a failed export writes nothing.
+        let may_be_empty = self.replace && file.as_ref().is_some_and(|file| file.table.has_header());
+        if users.is_empty() && !may_be_empty {
             bail!("the list contains no users");
         }
-        user_list::report_known(&api, &users.iter().map(String::as_str).collect::<Vec<_>>()).await?;
-        let (mut listed, mut known, mut rejected) = (0, 0, 0);
-        let mut without_room = 0;
-        for part in users.chunks(BATCH_USERS_MAX) {
-            let results = match with_retries(async || api.list_people(&self.id, part).await).await {
-                Err(error) if listed + known > 0 => {
-                    let so_far = format!("{} of {} users added so far; it is safe to run the command again", listed + known, users.len());
-                    return Err(error).context(so_far);
+        if !self.undo && !users.is_empty() {
+            user_list::report_known(&api, &users.iter().map(String::as_str).collect::<Vec<_>>()).await?;
+        }
+
+        let mut report = Report::default();
+        let sent = if self.replace {
+            self.replace_list(&api, &users, file.as_ref(), &mut report).await
+        } else {
+            self.send(&api, &users, if self.undo { Change::Remove } else { Change::Add }, &mut report).await
+        };
+        user_list::report_rejections(if self.undo { "cannot remove" } else { "cannot add" }, &report.rejected);
+        sent?;
+        output::ignore_broken_pipe(if self.options.json { output::json(&report) } else { output::data(self.summary(&report)) })?;
+        if !report.rejected.is_empty() {
+            bail!(
+                "{} could not be {}; hint: fix the causes above; it is safe to run the command again",
+                report.rejected.len(),
+                if self.undo { "removed" } else { "added" }
+            );
+        }
+        Ok(())
+    }
+
+    fn summary(&self, Report { added, removed, unchanged, .. }: &Report) -> String {
+        if self.undo {
+            return format!("{} removed from {}, {unchanged} not listed", output::count(*removed, "user"), self.id);
+        }
+        let summary = format!("{} added to {}, {unchanged} already listed", output::count(*added, "user"), self.id);
+        if self.replace { format!("{summary}, {removed} removed") } else { summary }
+    }
+
+    /// Removes users only after all others are added, so that a failure never leaves out a user who should stay.
+    async fn replace_list(&self, api: &Api, users: &[String], file: Option<&List>, report: &mut Report) -> anyhow::Result<()> {
+        let listed = with_retries(async || api.listed_users(&self.id).await).await.map_err(user_list::explain_old_node)?;
+        let replacement = Replacement::new(users, &listed);
+        if !self.yes {
+            replacement.confirm(file)?;
+        }
+        report.unchanged = (users.len() - replacement.additions.len()) as u64;
+        self.send(api, &replacement.additions, Change::Add, report).await.context("no user was removed")?;
+
+        let mut removal = Report::default();
+        let sent = self.send(api, &replacement.removals, Change::Remove, &mut removal).await;
+        sent.context("the new users are listed, but not all others are removed")?;
+        report.removed = removal.removed;
+        if let Some(Rejection { user, detail }) = removal.rejected.first() {
+            bail!("the new users are listed, but {user:?} cannot be removed: {}", escape::line(detail));
+        }
+        Ok(())
+    }
+
+    async fn send(&self, api: &Api, users: &[String], change: Change, report: &mut Report) -> anyhow::Result<()> {
+        let what = match change {
+            Change::Add => "users added",
+            Change::Remove => "users removed",
+        };
+        let mut progress = ProgressDisplay::new();
+        let mut done = 0;
+        for batch in users.chunks(BATCH_USERS_MAX) {
+            let results = match with_retries(async || self.send_batch(api, batch, change).await).await {
+                Err(error) if done > 0 => {
+                    return Err(error).context(format!("{done} of {} {what} so far; it is safe to run the command again", users.len()));
                 }
                 results => results?,
             };
             // Match results by position: the node omits the user ID from a result if the ID is invalid.
-            for (user, item) in part.iter().zip(results) {
+            for (user, item) in batch.iter().zip(results) {
                 match item.status.as_str() {
-                    "listed" => listed += 1,
-                    "duplicate" => known += 1,
-                    _ => {
-                        rejected += 1;
-                        let is_full = item.code.as_deref() == Some("buffer_full");
-                        without_room += u64::from(is_full);
-                        if !is_full || without_room <= SHOWN_WITHOUT_ROOM_MAX {
-                            output::note(format_args!("cannot add {user:?}: {}", item.detail.unwrap_or_default()));
-                        }
-                    }
+                    "listed" => report.added += 1,
+                    "removed" => report.removed += 1,
+                    "duplicate" | "unchanged" => report.unchanged += 1,
+                    _ => report.rejected.push(Rejection { user: user.clone(), detail: item.detail.unwrap_or_default() }),
                 }
             }
+            done += batch.len();
+            if users.len() > BATCH_USERS_MAX {
+                progress.count(done as u64, users.len() as u64, what);
+            }
         }
-        if without_room > SHOWN_WITHOUT_ROOM_MAX {
-            output::note(format_args!("and {} more who reached such a limit", without_room - SHOWN_WITHOUT_ROOM_MAX));
-        }
-        output::ignore_broken_pipe(output::data(format!(
-            "{} added to {}, {known} already listed",
-            output::count(listed, "user"),
-            self.id
-        )))?;
-        if rejected > 0 {
-            Err(anyhow::anyhow!(
-                "{rejected} could not be added; hint: fix the cause and run the command again, users who were added stay listed"
-            ))
-        } else {
-            Ok(())
-        }
+        Ok(())
+    }
+
+    /// Fails like an unavailable node if the shard of any user is unavailable, so that the batch is sent again.
+    async fn send_batch(&self, api: &Api, users: &[String], change: Change) -> Result<Vec<ManyItem>, ApiError> {
+        let results = match change {
+            Change::Add => api.list_people(&self.id, users).await?,
+            Change::Remove => api.unlist_people(&self.id, users).await?,
+        };
+        let Some(item) = results.iter().find(|item| item.code.as_deref() == Some(UNAVAILABLE)) else { return Ok(results) };
+        let detail = item.detail.clone().unwrap_or_default();
+        Err(Problem { status: 503, code: UNAVAILABLE.to_owned(), title: String::new(), detail, retry_after_s: None }.into())
     }
 }

@@ -16,13 +16,10 @@ use crate::cli::polling::with_retries;
 use crate::cli::progress::ProgressDisplay;
 use crate::cli::target::Permission;
 use crate::cli::user_list::{self, ListFile, ListOptions};
-use crate::cli::{confirmation, escape, output, value_parsers};
+use crate::cli::{confirmation, output, value_parsers};
 use crate::client::Api;
 use crate::lists::{Answers, DateOrder, Purpose, Rejection};
 use crate::util::clock;
-
-/// How many rejected rows are printed on stderr. `--json` has all of them.
-const SHOWN_REJECTIONS_MAX: usize = 50;
 
 #[derive(Debug, Args)]
 pub(super) struct Finished {
@@ -113,12 +110,7 @@ impl Finished {
             self.confirm_follow_ups(&effects.follow_ups)?;
         }
         let sent = self.send(&api, &entries, earlier_dates, &mut report).await;
-        for Rejection { user, detail } in report.rejected.iter().take(SHOWN_REJECTIONS_MAX) {
-            output::note(format_args!("rejected {user:?}: {}", escape::line(detail)));
-        }
-        if report.rejected.len() > SHOWN_REJECTIONS_MAX {
-            output::note(format_args!("and {} more; --json lists all of them", report.rejected.len() - SHOWN_REJECTIONS_MAX));
-        }
+        user_list::report_rejections("rejected", &report.rejected);
         output::warnings(&report.warnings);
         match report.marked + report.unchanged {
             0 => sent?,
@@ -130,13 +122,7 @@ impl Finished {
         if report.unchanged > 0 && !self.undo {
             output::note(format_args!("unchanged users were already marked with the same or a later date, or have seen the campaign here"));
         }
-        if !report.rejected.is_empty() {
-            bail!(
-                "{} rejected; hint: fix the causes above; it is safe to run the command again",
-                output::count(report.rejected.len() as u64, "row")
-            );
-        }
-        Ok(())
+        user_list::fail_if_rejected(&report.rejected)
     }
 
     /// Returns the distinct users of the file and the arguments. Rows without a valid date go to `rejected`.

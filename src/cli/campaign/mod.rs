@@ -4,6 +4,7 @@ mod put;
 mod targeting;
 mod experiment;
 mod add;
+mod replacement;
 mod finished;
 mod links;
 mod merge_file;
@@ -70,8 +71,10 @@ enum CampaignVerb {
     Diff(Diff),
     /// Create or edit a campaign for each JSON file; needs a flag to undo an edit, an end or a deletion
     Apply(Directory),
-    /// Add users to a campaign created with --listed
+    /// Add users to a campaign created with --listed, remove them, or replace its list
     Add(Add),
+    /// Print the users on a campaign's list, one per line
+    Users(Download),
     /// Mark users as finished, so that they do not see what they completed in another tool
     Finished(Finished),
     /// Print a survey link for each user, as CSV for a mail merge
@@ -158,6 +161,7 @@ impl Campaigns {
             CampaignVerb::Diff(diff) => diff.run().await,
             CampaignVerb::Apply(directory) => directory.apply().await,
             CampaignVerb::Add(add) => add.run().await,
+            CampaignVerb::Users(download) => download.users().await,
             CampaignVerb::Finished(finished) => finished.run().await,
             CampaignVerb::Links(links) => links.run().await,
             CampaignVerb::Answers(download) => download.answers().await,

@@ -5,17 +5,20 @@ mod dialogue;
 use std::collections::{BTreeSet, HashSet};
 use std::path::Path;
 
-use anyhow::bail;
+use anyhow::{anyhow, bail};
 use clap::Args;
 use encoding_rs::Encoding;
 
 use super::campaign::contents;
-use super::output;
 use super::polling::with_retries;
+use super::{escape, output};
 use crate::client::{Api, ApiError};
-use crate::lists::{self, Answers, List, ListError, Purpose, SizeLimits, UnclearRows, known};
+use crate::lists::{self, Answers, List, ListError, Purpose, Rejection, SizeLimits, UnclearRows, known};
 
 pub(super) use self::dialogue::prompt;
+
+/// How many rejected rows are printed on stderr. `--json` has all of them.
+const SHOWN_REJECTIONS_MAX: usize = 50;
 
 #[derive(Clone, Debug, Default, Args)]
 pub(super) struct ListOptions {
@@ -100,6 +103,29 @@ pub(super) async fn report_known(api: &Api, ids: &[&str]) -> anyhow::Result<()> 
         output::note(format_args!("the email addresses are used as user IDs; hint: the console can look up users by email"));
     }
     Ok(())
+}
+
+/// Prints the first rejections on stderr, each after `prefix`.
+pub(super) fn report_rejections(prefix: &str, rejected: &[Rejection]) {
+    for Rejection { user, detail } in rejected.iter().take(SHOWN_REJECTIONS_MAX) {
+        output::note(format_args!("{prefix} {user:?}: {}", escape::line(detail)));
+    }
+    if rejected.len() > SHOWN_REJECTIONS_MAX {
+        output::note(format_args!("and {} more; --json lists all of them", rejected.len() - SHOWN_REJECTIONS_MAX));
+    }
+}
+
+/// Makes the command fail if any row was rejected.
+pub(super) fn fail_if_rejected(rejected: &[Rejection]) -> anyhow::Result<()> {
+    if !rejected.is_empty() {
+        bail!("{} rejected; hint: fix the causes above; it is safe to run the command again", output::count(rejected.len() as u64, "row"));
+    }
+    Ok(())
+}
+
+/// Explains the response of a node of 0.8.0 that has a route's path, but not its method.
+pub(super) fn explain_old_node(error: ApiError) -> anyhow::Error {
+    if error.status() == Some(405) { anyhow!("this node does not support the command; hint: upgrade it") } else { error.into() }
 }
 
 async fn look_up(api: &Api, ids: BTreeSet<String>) -> Result<HashSet<String>, ApiError> {
