@@ -38,6 +38,7 @@ const GOOD = {
   "POST /v1/users/{user}/events": { body: { event: "checkout" } },
   "GET /v1/users/{user}/campaigns": {},
   "GET /v1/attributes": {},
+  "PATCH /v1/attributes": { body: { items: [{ user: "ann", attributes: { plan: "pro" } }] } },
   "GET /v1/connections": {},
   "POST /v1/audiences/estimate": { body: { audience: "everyone" } },
   "POST /v1/batch": { body: { batch: [{ type: "track", userId: "ann", event: "checkout" }] } },
@@ -66,6 +67,7 @@ const GOOD = {
   "POST /v1/campaigns/{id}/launch": {},
   "POST /v1/campaigns/{id}/links": { body: { users: ["ann"] } },
   "POST /v1/campaigns/{id}/users": { body: { users: ["ann"] } },
+  "GET /v1/campaigns/{id}/users": {},
   "POST /v1/campaigns/{id}/finished": { body: { users: ["ann"] } },
   "POST /v1/lists/read": { body: "ann", headers: { "content-type": "text/csv" } },
   "POST /v1/lists/known": { body: { users: ["ann"] } },
@@ -289,6 +291,8 @@ test("what is told of campaigns is as described", async () => {
     await ask(route, { id: "nps", body: { users: [] }, headers: csv }, 415);
   }
   await ask(listRoutes[1], { id: "nps", body: { users: ["gil"] }, query: "?dry_run=true" }, 200);
+  await ask(listRoutes[0], { id: "nps", body: { users: ["gil", "gil"], undo: true } }, 200);
+  for (const [id, status] of [["nps", 200], ["nobody", 404], ["%00", 400]]) await ask("GET /v1/campaigns/{id}/users", { id }, status);
   const readList = "POST /v1/lists/read";
   await ask(readList, { body: "user_id,date\nann,2024-12-03\nbob,soon", headers: csv, query: "?purpose=finished" }, 200);
   await ask(readList, { body: "user_id,done\nann,yes\nbob,no", headers: csv, query: "?purpose=finished" }, 200);
@@ -333,6 +337,7 @@ test("what is told of campaigns is as described", async () => {
   await ask("DELETE /v1/campaigns/{id}", { id: "%00" }, 400);
   await ask(pause, { id: "nps", body: { paused: true } }, 409);
   for (const route of listRoutes) await ask(route, { id: "nps", body: { users: ["gil"] } }, 409);
+  await ask("GET /v1/campaigns/{id}/users", { id: "nps" }, 409);
   const signOut = "POST /v1/users/{user}/sign-out";
   await ask(signOut, { user: "gil", body: {} }, 200);
   await ask(signOut, { user: "gil", body: { before: "now" } }, 400);
@@ -376,6 +381,11 @@ test("targeting, batch, key and audit responses match the document", async () =>
   await ask(patch, { user, body: { address: { city: "Oslo" } } }, 400);
   await ask(patch, { user, body: { notes: "x".repeat(5_000) } }, 413);
   await ask(patch, { user, body: {}, headers: csv }, 415);
+  const patchMany = "PATCH /v1/attributes";
+  await ask(patchMany, { body: { items: [{ user, attributes: { plan: "pro" } }, { user, attributes: { address: { city: "Oslo" } } }] } }, 200);
+  await ask(patchMany, { body: {} }, 400);
+  await ask(patchMany, { body: { items: [large] } }, 413);
+  await ask(patchMany, { body: {}, headers: csv }, 415);
 
   const estimate = "POST /v1/audiences/estimate";
   await ask(estimate, { body: { audience: { match: { plan: "pro" } }, percent: 2.5 } }, 200);
@@ -582,7 +592,7 @@ test("without a key, and with one of another role, every route refuses as descri
   for (const [route, good] of Object.entries(GOOD)) {
     await ask(route, { ...good, key: null }, 401);
     const isForReaders = ["GET /v1/events", "POST /v1/audiences/users", "POST /v1/audiences/lookup", "GET /v1/users", "GET /v1/attributes", "GET /v1/connections"].includes(route) || route.includes("outcomes") || /\/(answers|responses|summary|experiment|assignments|changes)$/.test(route);
-    const isForBoth = ["GET /v1/users/{user}", "GET /v1/users/{user}/engagements", "GET /v1/users/{user}/engagements/{id}", "GET /v1/users/{user}/attributes", "GET /v1/users/{user}/campaigns", "GET /v1/campaigns", "GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions", "GET /v1/campaigns/{id}/applied", "GET /v1/key", "GET /v1/topics"].includes(route);
+    const isForBoth = ["GET /v1/users/{user}", "GET /v1/users/{user}/engagements", "GET /v1/users/{user}/engagements/{id}", "GET /v1/users/{user}/attributes", "GET /v1/users/{user}/campaigns", "GET /v1/campaigns", "GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/users", "GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions", "GET /v1/campaigns/{id}/applied", "GET /v1/key", "GET /v1/topics"].includes(route);
     if (!isForBoth && route !== "POST /v1/audiences/estimate") await ask(route, { ...good, key: isForReaders ? PUBLISH_KEY : READ_KEY }, 403);
   }
 });

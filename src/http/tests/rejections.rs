@@ -105,6 +105,7 @@ async fn role_permissions_match_documentation() {
         "POST /v1/batch",
     ];
     let history = ["GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions", "GET /v1/campaigns/{id}/applied"];
+    let list = ["GET /v1/campaigns/{id}/users"];
     let key = ["GET /v1/key"];
     let user_routes = ["POST /v1/users/{user}/sign-out", "POST /v1/users/{user}/merge"];
     let of_one = [writes[0], reads[0], reads[1], writes[1], writes[2], reads[2], writes[3], user_routes[0], user_routes[1]];
@@ -112,12 +113,16 @@ async fn role_permissions_match_documentation() {
         may(Role::Publish),
         [
             &of_one[..],
-            &targeting,
+            &targeting[..4],
+            &["PATCH /v1/attributes"],
+            &targeting[4..],
             &topics,
             &campaigns,
             &of_editors[..3],
             &history,
-            &of_editors[3..8],
+            &of_editors[3..5],
+            &list,
+            &of_editors[5..8],
             &["POST /v1/campaigns/{id}/links"],
             &of_editors[8..],
             &key
@@ -152,6 +157,7 @@ async fn role_permissions_match_documentation() {
             &topics[..1],
             &campaigns,
             &history,
+            &list,
             &results,
             &outcomes,
             &["POST /v1/audiences/users", "POST /v1/audiences/lookup", "GET /v1/events", "GET /v1/connections"],

@@ -2,6 +2,7 @@
 
 pub mod targeting;
 mod write_times;
+mod necessity;
 mod conditions;
 mod eligibility;
 mod explanations;

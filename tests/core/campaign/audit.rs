@@ -59,3 +59,12 @@ fn rule_version_7_stores_every_repeat() {
     (1..=2).for_each(|id| record(&mut harness, id, ["crm", "campaign.export", "nps"]));
     assert_eq!(entries(&harness).len(), 2);
 }
+
+#[test]
+fn list_removals_share_an_entry_from_rule_version_14() {
+    for (version, entry_count) in [(Version(13), 2), (Version::NEWEST, 1)] {
+        let mut harness = Harness::with_version(version, Settings::default());
+        (1..=2).for_each(|id| record(&mut harness, id, ["crm", "campaign.remove_users", "nps"]));
+        assert_eq!(entries(&harness).len(), entry_count);
+    }
+}

@@ -10,6 +10,7 @@ mod sample_user;
 mod requests;
 mod once_per_person;
 mod imports;
+mod lists;
 mod event_values;
 mod links;
 mod visitors;
