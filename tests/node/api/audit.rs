@@ -49,6 +49,7 @@ async fn changes_are_recorded_and_survive_a_crash() {
     send(&publisher, Method::POST, "/v1/campaigns/nps/test", &json!({"user": "ann"})).await;
     send(&admin, Method::PUT, path, &live).await;
     send(&publisher, Method::POST, "/v1/campaigns/nps/users", &json!({"users": ["ann"]})).await;
+    send(&publisher, Method::POST, "/v1/campaigns/nps/users", &json!({"users": ["bob"], "undo": true})).await;
     for undo in [false, false, true] {
         send(&publisher, Method::POST, "/v1/campaigns/nps/finished", &json!({"users": ["bob"], "undo": undo})).await;
     }
@@ -67,6 +68,7 @@ async fn changes_are_recorded_and_survive_a_crash() {
         "publisher campaign.test nps",
         "admin campaign.launch nps",
         "publisher campaign.add_users nps",
+        "publisher campaign.remove_users nps",
         "publisher campaign.mark_finished nps",
         "publisher campaign.unmark_finished nps",
         "publisher campaign.pause nps",

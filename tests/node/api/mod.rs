@@ -2,6 +2,7 @@
 
 mod accounts;
 mod archives;
+mod attribute_imports;
 mod audiences;
 mod audit;
 mod batch;
@@ -21,6 +22,7 @@ mod integers;
 mod languages;
 mod limits;
 mod links;
+mod listed_users;
 mod lists;
 mod logouts;
 mod merges;

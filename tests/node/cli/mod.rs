@@ -11,6 +11,7 @@ mod archive;
 mod targeting;
 mod inputs;
 mod finished;
+mod nightly_jobs;
 mod server_errors;
 mod first_start;
 mod log_collector;
