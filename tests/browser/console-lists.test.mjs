@@ -6,7 +6,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { openBrowser } from "./lib/browser.mjs";
-import { button, checkPage, download, expectText, field, openConsole, putCampaign } from "./lib/console.mjs";
+import {
+  button,
+  checkPage,
+  chooseDownload,
+  download,
+  expectText,
+  field,
+  openConsole,
+  putCampaign,
+} from "./lib/console.mjs";
 import { startNode } from "./lib/node.mjs";
 import { DEADLINE_MS } from "./lib/wait.mjs";
 
@@ -107,6 +116,20 @@ test("a first import reads as a success", async (t) => {
   await button(dialog, "Add 1 user").click();
   await expectText(dialog.locator(".tone-good"), "Added 1 of 1 user.");
   await expectText(dialog.locator(".tone-info"), "No user on this list is known yet, which is normal");
+});
+
+test("users are removed from a list, and the rest is downloaded", async (t) => {
+  const { page, dialog } = await openDialog(t, "shrinking", "Remove users");
+  await node.api.call("POST", "/v1/campaigns/shrinking/users", { body: { users: ["ann", "bob"] } });
+  await field(dialog, "User IDs").fill("ann\neve");
+  await button(dialog, "Remove 2 users").click();
+  await expectText(dialog, "Removed 1 of 2 users. 1 was not on the list.");
+
+  await page.keyboard.press("Escape");
+  await page.getByRole("navigation", { name: "Campaign", exact: true }).getByRole("link", { name: "Settings" }).click();
+  const { name, text } = await download(page, () => chooseDownload(page, "Export the list as CSV"));
+  assert.equal(name, "users-shrinking.csv");
+  assert.match(text, /user\r\nbob\r\n$/);
 });
 
 test("a lookup has a limit, and can be stopped", async (t) => {

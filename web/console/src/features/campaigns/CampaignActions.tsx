@@ -11,7 +11,7 @@ import { isEditable } from "@/features/history/stored";
 import { UploadDialog } from "@/features/history/UploadDialog";
 import { isFilterable, pastOutcomesPath } from "@/features/outcomes/filter";
 import { ShareDialog } from "@/features/sharing/ShareDialog";
-import { AddUsersDialog } from "@/features/targeting/AddUsersDialog";
+import { ChangeListDialog } from "@/features/targeting/ChangeListDialog";
 import { MarkFinishedDialog } from "@/features/targeting/MarkFinishedDialog";
 import { campaignPath } from "@/lib/paths";
 import { Button } from "@/ui/Button";
@@ -23,7 +23,7 @@ export function CampaignActions({ campaign }: { campaign: Campaign }): ReactNode
   const { id, state, audience, archived_at, deleted_at } = campaign;
   const navigate = useNavigate();
   const [dialog, setDialog] = useState<
-    "test" | "share" | "users" | "finished" | "upload" | "end" | "archive" | "delete" | null
+    "test" | "share" | "add" | "remove" | "finished" | "upload" | "end" | "archive" | "delete" | null
   >(null);
   const close = (): void => setDialog(null);
   const download = useMutation({ mutationFn: () => downloadCampaign(id, state === "paused") });
@@ -32,9 +32,11 @@ export function CampaignActions({ campaign }: { campaign: Campaign }): ReactNode
   const canEdit = canManage && isEditable(campaign);
   const isDraft = state === "draft";
   const canShare = canEdit && !isDraft && campaign.kind === "survey";
+  const canChangeList = canManage && audience === "listed" && state !== "ended";
   const items = [
     canManage && !archived_at && { label: "Send a test", run: () => setDialog("test") },
-    canManage && audience === "listed" && state !== "ended" && { label: "Add users", run: () => setDialog("users") },
+    canChangeList && { label: "Add users", run: () => setDialog("add") },
+    canChangeList && { label: "Remove users", run: () => setDialog("remove") },
     canManage && state !== "ended" && { label: "Mark users as finished", run: () => setDialog("finished") },
     caller.canEdit && { label: "Duplicate", run: () => navigate(`/new?copy=${encodeURIComponent(id)}`) },
     !deleted_at && { label: "Download as file", run: () => download.mutate() },
@@ -64,7 +66,9 @@ export function CampaignActions({ campaign }: { campaign: Campaign }): ReactNode
         <TestDialog campaignId={id} variants={campaign.variants} winner={campaign.winner} onClose={close} />
       )}
       {dialog === "share" && <ShareDialog campaign={campaign} onClose={close} />}
-      {dialog === "users" && <AddUsersDialog campaignId={id} onClose={close} />}
+      {(dialog === "add" || dialog === "remove") && (
+        <ChangeListDialog campaignId={id} change={dialog} onClose={close} />
+      )}
       {dialog === "finished" && <MarkFinishedDialog campaignId={id} onClose={close} />}
       {dialog === "upload" && <UploadDialog campaignId={id} onClose={close} />}
       {dialog === "end" && <EndDialog campaign={campaign} onClose={close} />}

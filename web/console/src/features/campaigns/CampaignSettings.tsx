@@ -3,6 +3,7 @@ import type { ReactNode } from "react";
 import { fetchDefinition } from "@/api/campaigns";
 import type { Campaign, Definition } from "@/api/types";
 import { Preview } from "@/features/content/Preview";
+import { Downloads, listOf } from "@/features/results/Downloads";
 import { describeCampaign } from "@/features/targeting/describe";
 import { RequestSnippet } from "@/features/targeting/OpeningCard";
 import { useFollowed } from "@/features/targeting/rules/useFollowed";
@@ -26,12 +27,13 @@ export function CampaignSettings({ campaign }: { campaign: Campaign }): ReactNod
   });
   const followed = useFollowed(audience);
   const listed = audience === "listed" && formatNumber(totals.listed);
+  const files = listOf(campaign);
   return (
     <Loaded query={query}>
       {(definition) => (
         <>
           <div className="columns">
-            <Card title="Settings">
+            <Card title="Settings" actions={files.length > 0 && <Downloads files={files} />}>
               <Facts items={{ ...describeCampaign(definition, followed, winner), "Users on the list": listed }} />
             </Card>
             <Preview payload={definition.engagement.payload} settings={{ ...definition, winner }} />

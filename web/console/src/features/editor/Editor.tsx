@@ -2,7 +2,7 @@ import "./editor.css";
 import { type ReactNode, useEffect, useState } from "react";
 import { Link } from "react-router";
 import { Preview } from "@/features/content/Preview";
-import { AddUsersDialog } from "@/features/targeting/AddUsersDialog";
+import { ChangeListDialog } from "@/features/targeting/ChangeListDialog";
 import { humanize } from "@/lib/format";
 import { campaignPath } from "@/lib/paths";
 import { Button } from "@/ui/Button";
@@ -75,7 +75,7 @@ export function Editor({ initial, urlKey, onCreated, onDiscarded, onReload }: Ed
           onClose={close}
         />
       )}
-      {dialog === "users" && hasSavedList && <AddUsersDialog campaignId={id} onClose={close} />}
+      {dialog === "users" && hasSavedList && <ChangeListDialog campaignId={id} change="add" onClose={close} />}
       {dialog === "users" && !hasSavedList && (
         <Dialog title="Publish your changes first" onClose={close}>
           You can add users once the published audience is a list.

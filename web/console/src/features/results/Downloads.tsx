@@ -26,13 +26,24 @@ export interface ExportFile {
 export function assignmentsOf(campaign: Campaign): ExportFile[] {
   const { id, archived_at, deleted_at } = campaign;
   if (!hasExperiment(campaign) || archived_at || deleted_at) return [];
+  return filesOf(id, "assignments", "assignments");
+}
+
+/** Returns the files of a campaign's list, unless it has none, or ending the campaign has freed it. */
+export function listOf({ id, audience, ended_by, archived_at, deleted_at }: Campaign): ExportFile[] {
+  if (audience !== "listed" || ended_by === "publisher" || archived_at || deleted_at) return [];
+  return filesOf(id, "users", "the list");
+}
+
+/** Returns the workbook and the CSV file of one of a campaign's tables. */
+function filesOf(id: string, table: "assignments" | "users", title: string): ExportFile[] {
   const options = { params: { path: { id } }, parseAs: "stream" } as const;
   const request = async (signal: AbortSignal, accept: string): Promise<Response> =>
-    (await api.GET("/v1/campaigns/{id}/assignments", { ...options, headers: { accept }, signal })).response;
-  const name = `assignments-${safeName(id)}`;
+    (await api.GET(`/v1/campaigns/{id}/${table}`, { ...options, headers: { accept }, signal })).response;
+  const name = `${table}-${safeName(id)}`;
   return [
-    { label: "Download assignments", fileName: `${name}.xlsx`, request },
-    { label: "Export assignments as CSV", fileName: `${name}.csv`, sheet: { keepsColumns: true }, request },
+    { label: `Download ${title}`, fileName: `${name}.xlsx`, request },
+    { label: `Export ${title} as CSV`, fileName: `${name}.csv`, sheet: { keepsColumns: true }, request },
   ];
 }
 

@@ -22,7 +22,7 @@ import { VisitorsCard } from "./VisitorsCard";
 interface AudienceStepProps extends TargetingStepProps {
   /** Missing until the first save. */
   campaign?: Campaign;
-  /** Saves the campaign and opens `AddUsersDialog`. */
+  /** Saves the campaign and opens `ChangeListDialog`. */
   onAddUsers: () => void;
 }
 
