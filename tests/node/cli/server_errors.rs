@@ -75,10 +75,10 @@ fn interrupted_campaign_add_reports_its_progress() {
 
 #[test]
 fn replacement_that_cannot_read_the_list_or_add_its_users_removes_none() {
-    let list = || ("200 OK", "{\"user\":\"bob\"}\n".to_owned());
+    let list = ("200 OK", "{\"user\":\"bob\"}\n".to_owned());
     let cases = [
         (vec![none_known(), ("405 Method Not Allowed", problem(405, "method_not_allowed"))], "upgrade it"),
-        (vec![none_known(), list(), ("409 Conflict", problem(409, "campaign_ended"))], "no user was removed"),
+        (vec![none_known(), list, ("409 Conflict", problem(409, "campaign_ended"))], "no user was removed"),
     ];
     for (responses, cause) in cases {
         let output = run_against_mock(responses, &["campaign", "add", "nps", "ann", "--replace", "--yes"]);
