@@ -39,7 +39,7 @@ pub(crate) async fn get(api: web::Data<Api>, campaigns: web::Data<Campaigns>, re
         return Ok(HttpResponse::Ok().json(AppliedBody { revision: state.revision, deleted: state.was_deleted }));
     }
     let deleted = match campaigns.get(&id).await {
-        Ok(campaign) => campaign.is_deleted(),
+        Ok(view) => view.campaign.is_deleted(),
         Err(CampaignError::NotFound) => false,
         Err(error) => return Err(to_problem(&api, error)),
     };
