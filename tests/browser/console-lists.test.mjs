@@ -125,7 +125,7 @@ test("users are removed from a list, and the rest is downloaded", async (t) => {
   await button(dialog, "Remove 2 users").click();
   await expectText(dialog, "Removed 1 of 2 users. 1 was not on the list.");
 
-  await page.keyboard.press("Escape");
+  await button(dialog, "Close").click();
   await page.getByRole("navigation", { name: "Campaign", exact: true }).getByRole("link", { name: "Settings" }).click();
   const { name, text } = await download(page, () => chooseDownload(page, "Export the list as CSV"));
   assert.equal(name, "users-shrinking.csv");
