@@ -51,6 +51,9 @@ fn compare_record(user: &mut User, context: &mut Context<'_>, record: &mut Settl
     if !is_blocking(context, record) {
         return SourceCopy::Keep;
     }
+    if record.is_early_withdrawal() {
+        spread::withdraw_spread(user, context, &record.id);
+    }
     spread::count_for_spread(user, record);
     let open = open_copy(&user.buffer, &record.id, record.scope, device_of(record));
     if let Some(index) = open.filter(|index| !continues_beside(context, user.buffer.get(*index), record)) {
@@ -94,6 +97,8 @@ fn record_meets_record(user: &mut User, context: &mut Context<'_>, record: &mut 
     } else if record.scope == Scope::Device {
         // The source's spread may be the one that continues, and must not reach this device again.
         keep_record(user, context, record.clone());
+    } else if !record.is_of_campaign && (record.is_prolonged() || own.is_prolonged()) {
+        user.prolong_record(context, &own, record.times.closes_at);
     }
     user.add_record_alias(context, record, own.window);
     SourceCopy::Discard
@@ -126,6 +131,11 @@ fn compare_delivery(user: &mut User, context: &mut Context<'_>, delivery: &mut D
     }
     if let Some(index) = open_copy(&user.buffer, &id, scope, delivery.device()) {
         return delivery_meets_delivery(user, context, delivery, index);
+    }
+    if scope == Scope::Device
+        && let Some(own) = blocking_record(&user.settled, context, &id, Scope::User, None).filter(Settled::is_early_withdrawal)
+    {
+        return delivery_meets_record(user, context, delivery, &own);
     }
     let continues = user.settled.of(&id).filter(|own| is_blocking(context, own)).all(|own| continues_beside(context, delivery, &own));
     let own = blocking_record(&user.settled, context, &id, scope, delivery.device()).filter(|_| !continues);

@@ -24,9 +24,13 @@ pub(super) fn receive_spread(user: &mut User, context: &mut Context<'_>, mut spr
     // replaced that device's copy of this spread.
     let checks_rounds = !user.has_key_alias(&id, spread.window);
     let is_over = |own: &Delivery| checks_rounds && own.device().is_some() && own.is_overdue(context.at);
+    let user_record = combine::blocking_record(&user.settled, context, &id, Scope::User, None);
     let is_known = user.spreads.iter().any(|own| own.is_of(&id))
         || user.buffer.of(&id).any(|own| own.window != spread.window && !is_over(own))
-        || combine::blocking_record(&user.settled, context, &id, Scope::User, None).is_some();
+        || user_record.is_some();
+    if let (Some(record), Some(expires_at)) = (&user_record, spread.content.expires_at()) {
+        user.prolong_record(context, record, expires_at);
+    }
     let has_room = is_known || user.reserve_buffer_space(context, spread.bytes(), context.settings.merged_buffer()).is_ok();
     if has_room && !is_known {
         spread.sequence = combine::sequence_of(user, &id, spread.window);
@@ -104,7 +108,7 @@ pub(super) fn replace_expired_spread(user: &mut User, context: &Context<'_>, id:
 }
 
 /// Ends the target's spread on every device, because the publisher withdrew the source's.
-fn withdraw_spread(user: &mut User, context: &mut Context<'_>, id: &EngagementId) {
+pub(super) fn withdraw_spread(user: &mut User, context: &mut Context<'_>, id: &EngagementId) {
     if let Some(own) = user.spreads.iter_mut().find(|own| own.is_of(id)) {
         if own.is_waiting() {
             context.report(OutcomeKind::Withdrawn, OutcomeSubject::spread(own, Reason::Merged));

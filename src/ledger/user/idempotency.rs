@@ -6,7 +6,7 @@
 //! A record blocks at least until the publish's `expires_at`. A retry of such a publish is thus either a duplicate or
 //! too late, whenever it arrives.
 
-use super::state::settled::{REVISED, Times, is_revised};
+use super::state::settled::{PROLONGED, Times, is_revised};
 use super::{Context, Delivery, Settled, Spread, User};
 use crate::ledger::model::{Content, Engagement, EngagementId, LedgerTime, Scope, Settings, State, Window, WindowId};
 
@@ -88,7 +88,7 @@ impl User {
         if record.scope == Scope::User && !record.is_of_campaign && record.times.closes_at < until {
             let times = Times { closes_at: until, ..record.times };
             self.remove_record(context, record);
-            self.store_record(&Settled { fingerprint: REVISED, times, ..record.clone() }, context);
+            self.store_record(&Settled { fingerprint: PROLONGED, times, ..record.clone() }, context);
         }
     }
 

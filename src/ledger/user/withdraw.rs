@@ -4,7 +4,7 @@
 //! delivery, which makes that publish a duplicate. No outcome is reported, because nothing was published.
 
 use super::state::SETTLED_BYTES;
-use super::state::settled::{REVISED, Times};
+use super::state::settled::{PROLONGED, Times};
 use super::{Context, Ending, OutcomeSubject, Settled, User};
 use crate::ledger::hooks;
 use crate::ledger::model::reply::{EndState, ExceededLimit};
@@ -63,7 +63,7 @@ impl User {
             window: context.next_window(),
             device: None,
             sequence: self.last_sequence,
-            fingerprint: REVISED,
+            fingerprint: PROLONGED,
             times: Times { settled_at: context.at, closes_at, may_be_carried: false },
             scope: Scope::User,
             state: State::Withdrawn,

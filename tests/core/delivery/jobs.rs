@@ -246,6 +246,42 @@ fn early_withdrawal_ends_the_copy_of_a_merged_id() {
 }
 
 #[test]
+fn early_withdrawal_ends_the_device_scoped_copy_of_a_merged_id() {
+    for (withdrawn_for, published_to) in [("anon", "ann"), ("ann", "anon")] {
+        let mut harness = Harness::new();
+        let job = Engagement { scope: Scope::Device, ..job(&harness, 3 * DAY) };
+        harness.user = user(withdrawn_for);
+        withdraw_early(&mut harness, "a").unwrap();
+        harness.user = user(published_to);
+        harness.attach("phone");
+        harness.publish(job.clone());
+        harness.close("phone");
+        merge(&mut harness);
+        assert_eq!(harness.attach("phone"), ["phone: caught up"]);
+        assert_eq!(harness.attach("laptop"), ["laptop: caught up"]);
+        assert_duplicate_for(&mut harness, &job, 3 * DAY, "duplicate Withdrawn");
+    }
+}
+
+#[test]
+fn early_withdrawal_outlasts_the_record_of_a_merged_id() {
+    for (withdrawn_for, published_to, status) in [("anon", "ann", "duplicate Expired"), ("ann", "anon", "duplicate Withdrawn")] {
+        let mut harness = Harness::new();
+        let publish = Engagement { window: Some(ms(MINUTE)), ttl: Some(ms(SECOND)), ..engagement("a") };
+        harness.user = user(withdrawn_for);
+        withdraw_early(&mut harness, "a").unwrap();
+        harness.user = user(published_to);
+        harness.publish(publish.clone());
+        harness.advance(SECOND);
+        merge(&mut harness);
+        harness.advance(DAY - SECOND - 1);
+        assert_eq!(run(&mut harness, &publish), status);
+        harness.advance(1);
+        assert_eq!(run(&mut harness, &publish), "queued");
+    }
+}
+
+#[test]
 fn job_waits_for_a_merge_and_follows_it() {
     let mut harness = visitor();
     let job = Engagement { window: Some(ms(SECOND)), ..job(&harness, MINUTE) };

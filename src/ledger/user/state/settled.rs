@@ -9,7 +9,10 @@ use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::Context;
 use crate::ledger::user::answers::SettledData;
 
-/// The fingerprint of an engagement that had revisions, or whose content is unknown. Any publish counts as a duplicate.
+/// The fingerprint of a record that a withdrawal before the publish, or a publish's `expires_at`, has stored or
+/// extended. Any publish counts as a duplicate, and a merge must not shorten that.
+pub(crate) const PROLONGED: u64 = u64::MAX;
+/// The fingerprint of an engagement that had revisions. A publish of any revision counts as a duplicate.
 pub(crate) const REVISED: u64 = 0;
 /// From rule version 13, a direct publish replaces [`REVISED`] with this upper half and the lower half of its own
 /// fingerprint. That is enough to tell a retry of the last revision from a revision that came too late.
@@ -23,7 +26,7 @@ pub(crate) fn tag_as_revised(fingerprint: u64) -> u64 {
 
 /// Returns whether a record's fingerprint is that of an engagement that had revisions.
 pub(crate) fn is_revised(fingerprint: u64, version: Version) -> bool {
-    fingerprint == REVISED || version.records_revised_content() && fingerprint == tag_as_revised(fingerprint)
+    matches!(fingerprint, REVISED | PROLONGED) || version.records_revised_content() && fingerprint == tag_as_revised(fingerprint)
 }
 
 /// The record of a settled delivery.
@@ -145,7 +148,17 @@ impl Settled {
 
     /// Returns whether the delivery ended with the content of this fingerprint, or `None` if that was not recorded.
     pub(crate) fn has_content(&self, fingerprint: u64) -> Option<bool> {
-        (self.fingerprint != REVISED).then(|| self.fingerprint == fingerprint || self.fingerprint == tag_as_revised(fingerprint))
+        let is_recorded = !matches!(self.fingerprint, REVISED | PROLONGED);
+        is_recorded.then(|| self.fingerprint == fingerprint || self.fingerprint == tag_as_revised(fingerprint))
+    }
+
+    pub(crate) fn is_prolonged(&self) -> bool {
+        self.fingerprint == PROLONGED
+    }
+
+    /// Returns whether this is a withdrawal that also applies to later publishes, whatever their scope.
+    pub(crate) fn is_early_withdrawal(&self) -> bool {
+        self.is_prolonged() && self.state == State::Withdrawn && ends_other_copy(self)
     }
 
     pub(crate) fn standing(&self) -> Standing {
