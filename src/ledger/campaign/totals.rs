@@ -10,7 +10,7 @@ use crate::ledger::model::State;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
 pub struct Totals {
-    /// Users added to the campaign's list, minus those removed from it.
+    /// Users added to the campaign's list, minus those who were removed, erased or merged into a listed user.
     pub listed: i64,
     /// Users who have not been offered it yet.
     pub waiting: i64,

@@ -299,6 +299,8 @@ pub(crate) fn receive_listing(user: &mut User, context: &mut Context<'_>, Listin
     }
     if is_new {
         profile.listed.push(Listing { id, campaign_number, is_waiting: still_waits });
+    } else if context.settings.version.counts_list_exactly() {
+        context.campaigns.count_of(&id, campaign_number, |totals| totals.listed -= 1);
     }
 }
 
@@ -306,6 +308,9 @@ pub(crate) fn receive_listing(user: &mut User, context: &mut Context<'_>, Listin
 pub(crate) fn leave_lists(user: &mut User, context: &mut Context<'_>) {
     let listed = user.profile.as_mut().map(|profile| std::mem::take(&mut profile.listed));
     for Listing { id, campaign_number, is_waiting } in listed.into_iter().flatten() {
+        if context.settings.version.counts_list_exactly() {
+            context.campaigns.count_of(&id, campaign_number, |totals| totals.listed -= 1);
+        }
         if is_waiting {
             context.campaigns.count_of(&id, campaign_number, |totals| totals.moved(State::Queued, State::Dropped));
         }

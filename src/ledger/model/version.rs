@@ -59,6 +59,11 @@ impl Version {
     /// The first version that decodes a removal from a campaign's list.
     pub(crate) const LIST_REMOVALS: Version = Version::FOURTEENTH;
 
+    /// `totals.listed` is the size of the list, also after a merge, an erasure or a visitor's expiry.
+    pub(crate) fn counts_list_exactly(self) -> bool {
+        self >= Version::LIST_REMOVALS
+    }
+
     /// The first version whose nodes return a campaign's list, and tell which commands would change nothing.
     pub(crate) const BULK_READS: Version = Version::FOURTEENTH;
 

@@ -145,9 +145,23 @@ fn merged_id_is_listed_and_removed_as_its_user() {
     let mut harness = listing("anon");
     merge(&mut harness);
     assert_eq!(listed(&harness), [ListedUser { user: user("ann"), merged: vec![user("anon")] }]);
+    assert_eq!(totals(&harness).listed, 1);
     assert_eq!(harness.apply(removal("anon")).reply, Reply::Merged(Box::new(removal("ann"))));
     assert_eq!(remove(&mut harness).0, Removed);
     assert_eq!(harness.attach("phone"), NO_OFFER);
+}
+
+#[test]
+fn total_is_the_size_of_the_list_after_a_merge_and_an_erasure() {
+    let mut harness = listing("anon");
+    for name in ["ann", "bob"] {
+        harness.user = user(name);
+        add(&mut harness);
+    }
+    merge(&mut harness);
+    assert_eq!((totals(&harness).listed, listed(&harness).len()), (2, 2));
+    harness.apply(Command::Forget { user: user("bob") });
+    assert_eq!((totals(&harness).listed, listed(&harness).len()), (1, 1));
 }
 
 #[test]
