@@ -9,7 +9,7 @@ use super::layout::{self, EVERY_COLUMN, Layout, is_own_export};
 use super::question::Choice;
 use super::rows::{self, Row, SizeLimits};
 use super::text::Text;
-use super::{Answers, ListError, Question, Report, Topic, UnclearRows, UserRow, cells, count, ids, quoted};
+use super::{Answers, ListError, Question, Report, Topic, UnclearRows, UserRow, cells, count, headings, ids, quoted};
 
 /// How many skipped or unclear rows a message shows.
 const SHOWN_ROWS_MAX: usize = 10;
@@ -52,6 +52,13 @@ impl Table {
 
     pub(crate) fn has_header(&self) -> bool {
         self.header_line.is_some()
+    }
+
+    /// Returns the only ID if it is a word like `user`, which may also be the header of a list without rows.
+    pub(crate) fn possible_lone_header(&self) -> Option<&str> {
+        let [row] = self.rows.as_slice() else { return None };
+        let id = self.id(row);
+        (!self.has_header() && headings::rank(id).is_some()).then_some(id)
     }
 
     pub(super) fn id<'a>(&self, row: &'a Row) -> &'a str {

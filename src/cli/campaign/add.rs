@@ -69,6 +69,11 @@ impl Add {
             Some(path) => Some(ListFile::open(path, Purpose::Ids, self.list_options.answers())?.read_and_check(&api).await?),
             None => None,
         };
+        if self.replace
+            && let Some(word) = file.as_ref().and_then(|file| file.table.possible_lone_header())
+        {
+            bail!("the file has only {word:?}, which may be a header or a user; hint: pass --column {word:?}, or add a header above it");
+        }
         let mut users = self.users.clone();
         users.extend(file.iter().flat_map(List::ids));
         // A query without rows still writes its header, and a failed export writes nothing.

@@ -76,12 +76,14 @@ fn doubtful_file_changes_nothing() {
         ("user_id\n".to_owned(), &[][..], "over half"),
         (format!("user_id\n{ann}\n{bob}\n{start_of_cid}"), &[][..], "cut off"),
         (String::new(), &["--yes"][..], "contains no users"),
+        ("user\n".to_owned(), &["--yes"][..], "a header or a user"),
     ] {
         let output = replace(&id, &contents, options);
         assert!(output.code == 1 && output.stderr.contains(cause), "{contents:?}: {}", output.stderr);
     }
     assert_eq!(list(&id), [ann, bob, cid]);
     replace(&id, "user_id\n", &["--yes"]).succeeds();
+    replace(&id, "user\n", &["--column", "user"]).succeeds();
     assert!(list(&id).is_empty());
 }
 
