@@ -273,7 +273,8 @@ fn rule_version_13_keeps_no_shown_value_and_takes_no_such_edit() {
     for (name, rules) in [("amount", Version(13)), ("$event.amount", Version(14))] {
         let mut spec = triggered(1, 0);
         spec.options.personalize = vec![name.to_owned()];
-        let edit = Edit { id: 1, spec, author: String::new(), precondition: Precondition::None, is_replacement: false };
+        let edit =
+            Edit { id: 1, spec, author: String::new(), precondition: Precondition::None, is_replacement: false, is_from_file: false };
         let command = Command::ChangeCampaign { id: id(), change: Change::Edit(Box::new(edit)) };
         assert_eq!((command.version(), command.required_rules()), (Version(13), rules));
     }
