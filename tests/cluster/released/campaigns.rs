@@ -31,7 +31,8 @@ async fn drafts_are_saved_and_launched_while_an_older_node_owns_shard_0() {
         assert_eq!(api.until_available(Method::GET, &path, &Value::Null).await.ok(200)["state"], "running");
     }
     // The older owner cannot record an apply, which must work anyway.
-    let (folder, url) = (tempfile::tempdir().unwrap(), cluster.member(upgraded).url());
+    let folder = tempfile::tempdir().unwrap();
+    let url = format!("http://{}", cluster.member(upgraded).address().0);
     std::fs::write(folder.path().join("applied.json"), r#"{"audience": "everyone", "engagement": {"payload": 1}}"#).unwrap();
     let apply = ["campaign", "apply", folder.path().to_str().unwrap(), "--url", &url, "--key", ADMIN_KEY];
     assert_eq!(run(&apply, &[]).stdout, "applied: created\n");
