@@ -252,7 +252,7 @@ export interface paths {
         delete?: never;
         options?: never;
         head?: never;
-        patch?: never;
+        patch: operations["importAttributes"];
         trace?: never;
     };
     "/v1/audiences/estimate": {
@@ -375,6 +375,22 @@ export interface paths {
             cookie?: never;
         };
         get: operations["campaignAnswers"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/campaigns/{id}/applied": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get: operations["appliedCampaign"];
         put?: never;
         post?: never;
         delete?: never;
@@ -879,6 +895,22 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/responses/changes": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get: operations["responseChanges"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/sample-token": {
         parameters: {
             query?: never;
@@ -1319,6 +1351,11 @@ export interface components {
         };
         AnswerTable: string;
         Answers: (components["schemas"]["Confirm"] | components["schemas"]["Tracked"] | components["schemas"]["Requested"] | components["schemas"]["Error"] | components["schemas"]["Pong"])[];
+        AppliedAnswer: {
+            deleted: boolean;
+            revision?: number | null;
+            warnings?: string[];
+        };
         AssignmentLine: {
             assigned_at: number;
             converted: boolean;
@@ -1328,6 +1365,13 @@ export interface components {
             variant: string;
         };
         AssignmentTable: string;
+        AttributeImport: {
+            items: components["schemas"]["AttributeImportItem"][];
+        };
+        AttributeImportItem: {
+            attributes: components["schemas"]["AttributePatch"];
+            user: string;
+        };
         AttributeInUse: {
             name: string;
             types: components["schemas"]["ValueType"][];
@@ -1548,6 +1592,13 @@ export interface components {
             name: string;
             state: components["schemas"]["NodeState"];
             warnings?: string[];
+        };
+        ChangeKind: "put" | "delete";
+        ChangeLine: {
+            campaign?: string | null;
+            change: components["schemas"]["ChangeKind"];
+            key: string;
+            response?: components["schemas"]["ResponseLine"] | null;
         };
         ChatFormat: "slack" | "teams";
         ClientCode: "bad_message" | "unauthorized" | "token_expired" | "forbidden" | "unknown_delivery" | "step_out_of_range" | "too_large" | "rate_limited" | "too_many_connections" | "hello_timeout" | "replaced" | "merged" | "slow_consumer" | "draining" | "unavailable" | "internal";
@@ -1858,11 +1909,18 @@ export interface components {
             step?: number | null;
             window: string;
         };
+        ImportedAttributes: {
+            rejected: components["schemas"]["RejectedAttributes"][];
+            unchanged: number;
+            updated: number;
+            warnings?: string[];
+        };
         ImportedCompletion: {
             at: number;
             campaign: string;
         };
         Item: {
+            expires_at?: number | null;
             group?: string | null;
             id: string;
             max_offers?: number | null;
@@ -1898,7 +1956,7 @@ export interface components {
             warnings?: string[] | null;
             window?: string | null;
         };
-        ItemStatus: "queued" | "duplicate" | "updated" | "sent" | "error";
+        ItemStatus: "queued" | "duplicate" | "updated" | "expired" | "sent" | "error";
         Key: {
             id: string;
             revision?: number | null;
@@ -1969,6 +2027,10 @@ export interface components {
         ListedAnswer: {
             results: components["schemas"]["ListedResult"][];
             warnings?: string[];
+        };
+        ListedLine: {
+            merged?: string[];
+            user: string;
         };
         ListedResult: {
             code?: components["schemas"]["Code"] | null;
@@ -2157,6 +2219,7 @@ export interface components {
             window: string;
         };
         Publish: {
+            expires_at?: number | null;
             group?: string | null;
             id: string;
             max_offers?: number | null;
@@ -2180,7 +2243,7 @@ export interface components {
             items: components["schemas"]["Item"][];
         };
         PublishMany: components["schemas"]["PublishToUsers"] | components["schemas"]["PublishItems"];
-        PublishStatus: "queued" | "duplicate" | "updated" | "sent";
+        PublishStatus: "queued" | "duplicate" | "updated" | "expired" | "sent";
         PublishToUsers: {
             engagement: components["schemas"]["Publish"];
             users: string[];
@@ -2236,6 +2299,11 @@ export interface components {
         ReceivedEvent: {
             last_at: number;
             name: string;
+        };
+        RejectedAttributes: {
+            code: components["schemas"]["Code"];
+            detail: string;
+            index: number;
         };
         RememberedResult: {
             answers: {
@@ -3381,6 +3449,94 @@ export interface operations {
             };
         };
     };
+    importAttributes: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["AttributeImport"];
+            };
+        };
+        responses: {
+            200: {
+                headers: {
+                    "Engage-Warning": components["headers"]["Warning"];
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ImportedAttributes"];
+                };
+            };
+            400: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            401: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            403: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            413: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            415: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     estimateAudience: {
         parameters: {
             query?: never;
@@ -3923,6 +4079,7 @@ export interface operations {
         parameters: {
             query?: {
                 dry_run?: boolean;
+                from_file?: boolean;
             };
             header?: {
                 "If-Match"?: string | null;
@@ -4291,6 +4448,65 @@ export interface operations {
                 };
             };
             404: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    appliedCampaign: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            200: {
+                headers: {
+                    "Engage-Warning": components["headers"]["Warning"];
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["AppliedAnswer"];
+                };
+            };
+            400: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            401: {
                 headers: {
                     "X-Request-Id": components["headers"]["RequestId"];
                     [name: string]: unknown;
@@ -6857,6 +7073,86 @@ export interface operations {
             };
         };
     };
+    responseChanges: {
+        parameters: {
+            query?: {
+                after?: string;
+                limit?: number;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            200: {
+                headers: {
+                    "Engage-Cursor"?: string;
+                    "Engage-More"?: string;
+                    "Engage-Warning": components["headers"]["Warning"];
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/x-ndjson": string;
+                };
+            };
+            400: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            401: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            403: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            410: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     createSampleToken: {
         parameters: {
             query?: never;
@@ -8148,7 +8444,9 @@ export interface operations {
     };
     withdraw: {
         parameters: {
-            query?: never;
+            query?: {
+                before_publish?: boolean;
+            };
             header?: never;
             path: {
                 user: string;
@@ -8214,6 +8512,15 @@ export interface operations {
                 };
             };
             503: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            507: {
                 headers: {
                     "X-Request-Id": components["headers"]["RequestId"];
                     [name: string]: unknown;
