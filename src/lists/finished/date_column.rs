@@ -37,6 +37,7 @@ impl Column<'_> {
     pub(super) fn has_dates(&self, now_ms: u64) -> bool {
         let plain = headings::plain(self.name);
         let names_completion = self.names_finish_date() && (plain.contains("complet") || plain.contains("finish"));
+        // `completion` only happens to end in "on", and usually holds a percentage.
         let names_day = ["at", "on", "date"].iter().any(|end| plain.ends_with(end)) && !plain.ends_with("completion");
         // A `completed_at` without any date, but perhaps with `NULL`, means that no user in this export has finished.
         if names_completion && (names_day || self.cells.is_empty()) {
