@@ -382,7 +382,7 @@ test("targeting, batch, key and audit responses match the document", async () =>
   await ask(patch, { user, body: { notes: "x".repeat(5_000) } }, 413);
   await ask(patch, { user, body: {}, headers: csv }, 415);
   const patchMany = "PATCH /v1/attributes";
-  await ask(patchMany, { body: { items: [{ user, attributes: { plan: "pro" } }, { user, attributes: { address: { city: "Oslo" } } }] } }, 200);
+  await ask(patchMany, { body: { items: [{ user, attributes: { plan: "pro" } }, { user: "", attributes: {} }] } }, 200);
   await ask(patchMany, { body: {} }, 400);
   await ask(patchMany, { body: { items: [large] } }, 413);
   await ask(patchMany, { body: {}, headers: csv }, 415);
