@@ -17,13 +17,20 @@ use crate::tools::history::record::{Entry, Event, Key};
 #[must_use]
 pub(crate) fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let mut found = Vec::new();
-    for name in &facts.names {
+    let jobs: HashSet<(&str, &str)> = facts.entries.iter().filter_map(job_of).collect();
+    // A history has only the results of a job, and not its publishes.
+    for name in facts.names.iter().filter(|name| !jobs.contains(&(name.user, name.id))) {
         let sent = sent(facts, name);
         for delivery in name.keys.iter().map(|key| &facts.keys[*key]) {
             found.extend(of_key(facts, delivery, &sent));
         }
     }
     found
+}
+
+fn job_of(entry: &Entry) -> Option<(&str, &str)> {
+    let Event::Job { user, id, .. } = &entry.what else { return None };
+    Some((user.as_str(), id.as_str()))
 }
 
 /// The payloads published for an engagement, and when each was first sent.
