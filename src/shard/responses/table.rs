@@ -47,7 +47,11 @@ impl Table {
             .use_descriptor_table(Some(Arc::clone(&FILES)))
             .data_block_size_policy(BlockSizePolicy::all(BLOCK_BYTES))
             .data_block_compression_policy(CompressionPolicy::all(CompressionType::Lz4));
-        let tree = config.open().map_err(to_io)?;
+        let tree = config.open().map_err(to_io).map_err(|error| match error.kind() {
+            // A table ends with an offset that has no checksum. The kernel rejects a seek to a damaged one.
+            io::ErrorKind::InvalidInput => io::Error::new(io::ErrorKind::InvalidData, error),
+            _ => error,
+        })?;
         seqno.set(tree.get_highest_persisted_seqno().map_or(1, |highest| highest + 1));
         Ok(Table::Disk { tree, seqno, damage })
     }
