@@ -83,6 +83,7 @@ async fn list_counts_for_each_account_and_empty_text_for_none() {
     assert_eq!(scores(&survey, "unit=account.id").await, json!([[null, 4, 4, 25.0]]));
     let by_account = json!([["", 2, 2, 100.0], ["a", 2, 1, 0.0], ["b", 1, 1, -100.0]]);
     assert_eq!(scores(&survey, "unit=account.id&by=account.id").await, by_account);
+    assert_eq!(scores(&survey, "by=account.id&sort=score").await, json!([["b", 1, null, -100.0], ["a", 2, null, 0.0]]));
 }
 
 #[tokio::test]

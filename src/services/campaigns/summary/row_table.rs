@@ -106,6 +106,8 @@ impl RowTable {
             let Some(value) = &key.value else { continue };
             let score = match order {
                 Order::Largest => None,
+                // As for a unit, an empty text means that the user has no account.
+                Order::LowestScore { .. } if value.is_empty() => continue,
                 Order::LowestScore { question } => self.score_of(group, question),
             };
             candidates.push(Candidate { score: score.unwrap_or(f64::INFINITY), responses: group.responses(), value });
