@@ -21,6 +21,7 @@ const DELETED: &str =
     "the campaign was deleted, and creating it again would offer it to all its users again; hint: remove the file, or pass --restart";
 const ENDED: &str = "the campaign has ended, and the file differs from it; hint: remove the file, or rename it to create a new campaign; \
     --restart works only if the file raises the `ends_at` or `stop_after` that has ended it";
+const LAUNCHED: &str = "the campaign was launched, but its file is a draft; hint: remove the file's `draft` field";
 const PAUSED: &str = "the campaign was paused when it was exported, but users would get this version; \
     hint: remove the file or its `paused` field, or pass --ignore-paused";
 const STAYS_PAUSED: &str = "the campaign is paused, and stays paused; hint: `engage campaign resume` resumes it";
@@ -59,7 +60,7 @@ pub(super) enum Action {
     Create,
     Update,
     Unchanged,
-    /// The campaign has ended or was deleted, and stays so. The other files are applied.
+    /// The campaign was launched, ended or deleted, and stays so. The other files are applied.
     Skip,
     /// No file is applied.
     Conflict,
@@ -123,6 +124,10 @@ impl Planner<'_> {
     async fn edit(&self, file: &CampaignFile, current: &CampaignDefinition, applied: AppliedCampaign) -> Result<Step, ApiError> {
         let condition = PutCondition::Unchanged(current.etag.clone());
         let before = self.api.campaign_status(&file.id).await?;
+        let is_launched = !matches!(before.campaign.state.as_str(), "draft" | "ended");
+        if is_launched && json!(file.definition)["draft"] == true {
+            return Ok(Step::skip(file, LAUNCHED));
+        }
         let after = match self.dry_run(file, condition.clone()).await {
             Err(error) if error.code() == Some("campaign_ended") => return Ok(Step::skip(file, ENDED)),
             after => after?,
@@ -140,7 +145,7 @@ impl Planner<'_> {
         if !self.overrides.overwrite
             && let Some(cause) = self.overwritten_edit(file, current, revision, applied).await?
         {
-            let hint = "to keep the cluster's version, export this campaign and apply that file; to replace it, pass --overwrite";
+            let hint = "to keep the edit, make it in the file too, and where the file is exported from; to undo it, pass --overwrite";
             conflicts.push(format!("{cause}; hint: {hint}"));
         }
         let changes = changes(&json!(before.settings()), &json!(after.settings()));

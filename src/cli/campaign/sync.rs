@@ -45,7 +45,7 @@ impl Directory {
         }
         let mut steps = Vec::new();
         for (file, step) in files.iter().zip(planned) {
-            let failed = || format!("cannot apply {}; the files before it were applied", file.path.display());
+            let failed = || format!("cannot apply {}, so `apply` has stopped at this file", file.path.display());
             let step = self.save(&api, file, step).await.with_context(failed)?;
             self.show(&step, ["created", "updated", "unchanged", "skipped", "conflict"])?;
             steps.push(step);

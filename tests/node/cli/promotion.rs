@@ -135,6 +135,18 @@ fn ended_campaign_restarts_only_with_the_flag() {
 }
 
 #[test]
+fn launched_campaign_never_becomes_a_draft_again() {
+    let node = dedicated(&[]);
+    let checkout = Checkout::with_news(1, json!({"draft": true}));
+    checkout.apply(&node, &[]);
+    Checkout::with_news(2, json!({"draft": true})).apply(&node, &[]);
+    campaign(&node, &["launch", "news"]);
+    assert_eq!(checkout.apply(&node, &["--overwrite"]), "news: skipped\n");
+    assert_eq!(status(&node, "news")["state"], "running");
+    assert_eq!(Checkout::with_news(3, json!({})).apply(&node, &[]), "news: updated\n  engagement.payload: 2 -> 3\n");
+}
+
+#[test]
 fn paused_campaign_starts_elsewhere_only_with_the_flag() {
     let (staging, production, checkout) = (dedicated(&[]), dedicated(&[]), Checkout::new());
     campaign(&staging, &["put", "news", "--payload", "1", "--everyone"]);
