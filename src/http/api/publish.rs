@@ -281,7 +281,8 @@ fn time(closes_at: LedgerTime) -> Option<u64> {
 }
 
 fn different(user: &UserId, id: &EngagementId, window: &str, state: State) -> Problem {
-    let hint = "a higher `revision` updates an open delivery, but cannot change `steps`, `settle_on`, `scope` or `targets`; \
+    let hint = "a retry must be identical, including its `ttl` and `expires_at`; \
+                a higher `revision` updates an open delivery, but cannot change `steps`, `settle_on`, `scope` or `targets`; \
                 to change those, or if the delivery has ended, POST …/reset first";
     let detail = format!("engagement {id:?} was already published to user {user:?} with different content; hint: {hint}");
     let state = serde_json::to_value(state).expect("a state serializes as a string");
