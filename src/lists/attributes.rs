@@ -114,7 +114,7 @@ impl List {
     }
 
     fn kind_of(&self, column: usize) -> Kind {
-        let values = || self.users().map(move |user| user.row.cell(column)).filter(|cell| !cell.is_empty());
+        let values = || self.users().map(move |user| user.row.cell(column)).filter(|cell| has_value(cell));
         if values().next().is_none() {
             Kind::Text
         } else if values().all(|cell| parse_boolean(cell).is_some()) {
@@ -125,6 +125,11 @@ impl List {
             Kind::Text
         }
     }
+}
+
+/// Databases export a missing value as an empty cell, as `NULL` or as `\N`.
+fn has_value(cell: &str) -> bool {
+    !matches!(cell, "" | "NULL" | "\\N")
 }
 
 fn parse_boolean(cell: &str) -> Option<bool> {
@@ -169,7 +174,7 @@ impl<'a> Attributes<'a> {
 
     fn filled_cells(&self) -> impl Iterator<Item = (&'a AttributeColumn<'a>, &'a str)> {
         let row = self.row;
-        self.columns.iter().map(move |column| (column, row.cell(column.index))).filter(|(_, cell)| !cell.is_empty())
+        self.columns.iter().map(move |column| (column, row.cell(column.index))).filter(|(_, cell)| has_value(cell))
     }
 }
 
@@ -223,6 +228,12 @@ mod tests {
             let (users, _) = import(&format!("user_id,value\nu1,{first}\nu2,{second}\nu3,\n"), &[]);
             assert_eq!(users, json!({"u1": {"value": expected[0]}, "u2": {"value": expected[1]}, "u3": {}}));
         }
+    }
+
+    #[test]
+    fn null_of_a_database_is_an_empty_cell() {
+        let (users, _) = import("user_id,name,seats\nu1,Null,12\nu2,NULL,\\N\nu3,Lee,NULL\n", &[]);
+        assert_eq!(users, json!({"u1": {"name": "Null", "seats": 12}, "u2": {}, "u3": {"name": "Lee"}}));
     }
 
     #[test]

@@ -22,7 +22,7 @@ const TOTALS: [&str; 16] = [
     "count",
 ];
 /// The nouns in a total such as `Total users` or `(3 rows)`.
-const COUNTED: [&str; 10] = ["row", "rows", "record", "records", "user", "users", "customers", "results", "count", "général"];
+const COUNTED: [&str; 11] = ["row", "rows", "affected", "record", "records", "user", "users", "customers", "results", "count", "général"];
 /// Words that are common in headers and titles.
 const LABEL_WORDS: [&str; 20] = [
     "id",

@@ -8,6 +8,7 @@ use super::{cells, headings, ids};
 const MARGIN_ROWS_MAX: usize = 10;
 /// How many rows in the middle are sampled to learn what an ID looks like.
 const SAMPLE_ROWS: usize = 100;
+pub(super) const NO_ID: &str = "no ID";
 pub(super) const TITLE_OR_HEADER: &str = "title or header";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -93,7 +94,7 @@ impl Body<'_> {
         match id {
             _ if self.header.is_some_and(|header| header.trimmed().eq(row.trimmed())) => RowKind::Skipped("header"),
             _ if row.filled().all(cells::is_rule) => RowKind::Skipped("line"),
-            "" => RowKind::Skipped(if is_labelled_total { "total" } else { "no ID" }),
+            "" => RowKind::Skipped(if is_labelled_total { "total" } else { NO_ID }),
             _ if cells::is_total(id) && (cells::is_phrase(id) || (self.width > 1 && self.profile.is_coded)) => RowKind::Skipped("total"),
             // A user may be called `sum`.
             _ if cells::is_total(id) && (self.width > 1 || self.profile.is_coded || id.starts_with(char::is_uppercase)) => {

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use smol_str::SmolStr;
 
-use super::classify::{RowKind, TITLE_OR_HEADER, classify};
+use super::classify::{NO_ID, RowKind, TITLE_OR_HEADER, classify};
 use super::layout::{self, EVERY_COLUMN, Layout, is_own_export};
 use super::question::Choice;
 use super::rows::{self, Row, SizeLimits};
@@ -29,6 +29,8 @@ pub(crate) struct Table {
     pub(super) rows: Vec<Row>,
     /// The cells of the header, without blank ones at its end. Empty if there is no header.
     pub(super) header: Vec<String>,
+    /// The line of the first row below the header that was left out, although it may stand for a user.
+    pub doubtful_line: Option<usize>,
     /// The line of the header.
     pub(super) header_line: Option<usize>,
     /// Describes where the IDs are, such as `column 2 ("user_id")`.
@@ -45,6 +47,7 @@ impl Table {
             delimiter: ',',
             rows: Vec::new(),
             header: Vec::new(),
+            doubtful_line: None,
             header_line: None,
             source: "the list".to_owned(),
         }
@@ -130,12 +133,18 @@ pub(super) fn read(text: &Text<'_>, answers: &Answers, limits: SizeLimits, repor
     let unknown_header = unknown_header.filter(|index| rows[*index].filled().count() >= layout::typical_width(&rows).max(2));
     let header = layout.header.or(unknown_header).map(|index| &rows[index]);
     let width = rows.iter().zip(&kinds).filter(|(_, kind)| is_user(**kind)).map(|(row, _)| row.cells.len()).max().unwrap_or(0);
+    let is_doubtful = |kind: RowKind| match kind {
+        RowKind::User | RowKind::Unclear(TITLE_OR_HEADER) => false,
+        RowKind::Skipped(reason) => reason == NO_ID,
+        RowKind::Unclear(_) => !is_user(kind),
+    };
     let mut table = Table {
         names: column_names(header, layout.column, width),
         id_column: layout.column,
         delimiter: char::from(delimiter),
         rows: Vec::new(),
         header: header.into_iter().flat_map(Row::trimmed).map(str::to_owned).collect(),
+        doubtful_line: rows.iter().zip(&kinds).find(|(_, kind)| is_doubtful(**kind)).map(|(row, _)| row.line),
         header_line: header.map(|row| row.line),
         source: if is_every_cell { "every cell".to_owned() } else { describe_column(header, layout.column) },
     };

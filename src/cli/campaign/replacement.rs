@@ -33,6 +33,8 @@ impl Replacement {
         let removal = format!("this removes {} of {} from the list", self.removals.len(), output::count(self.listed_count as u64, "user"));
         let doubt = if !self.removals.is_empty() && file.is_some_and(|file| file.seems_cut_off(&self.removals)) {
             format!("the file seems to be cut off in its last line, and {removal}")
+        } else if let Some(line) = file.and_then(|file| file.table.doubtful_line).filter(|_| !self.removals.is_empty()) {
+            format!("line {line} was skipped, but may be a user or an error of the export, and {removal}")
         } else if 2 * self.removals.len() > self.listed_count {
             format!("{removal}, which is over half")
         } else {
