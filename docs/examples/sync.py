@@ -58,6 +58,8 @@ class Copy:
             self.database, self.placeholder = psycopg.connect(address), "%s"
         else:
             self.database, self.placeholder = sqlite3.connect(address), "?"
+            # Otherwise an erased user's answers stay in the file.
+            self.execute("PRAGMA secure_delete = ON")
         self.execute("CREATE TABLE IF NOT EXISTS responses (key TEXT PRIMARY KEY, campaign TEXT, response JSONB)")
         self.execute("CREATE TABLE IF NOT EXISTS responses_sync (id INTEGER PRIMARY KEY, cursor TEXT)")
         self.execute("INSERT INTO responses_sync VALUES (1, '') ON CONFLICT DO NOTHING")
