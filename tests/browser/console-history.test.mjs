@@ -73,7 +73,7 @@ test("job: move a campaign from staging to production", async (t) => {
   const [source, target] = await Promise.all([node, production].map((each) => openConsole(t, browser, each)));
   t.after(() => production.remove());
   await putCampaign(node.api, id, survey(), { name, percent: 20 });
-  await node.api.call("PATCH", `/v1/campaigns/${encodeURIComponent(id)}`, { paused: true });
+  await node.api.call("PATCH", `/v1/campaigns/${encodeURIComponent(id)}`, { body: { paused: true } });
   await press(link(source, name));
   await press(button(source, "More"));
   const file = await download(source, () => press(source.getByRole("menuitem", { name: "Download as file" })));

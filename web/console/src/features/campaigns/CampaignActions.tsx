@@ -26,7 +26,7 @@ export function CampaignActions({ campaign }: { campaign: Campaign }): ReactNode
     "test" | "share" | "add" | "remove" | "finished" | "upload" | "end" | "archive" | "delete" | null
   >(null);
   const close = (): void => setDialog(null);
-  const download = useMutation({ mutationFn: () => downloadCampaign(id, state === "paused") });
+  const download = useMutation({ mutationFn: () => downloadCampaign(id) });
   const caller = useCaller();
   const canManage = caller.canEdit && !deleted_at;
   const canEdit = canManage && isEditable(campaign);

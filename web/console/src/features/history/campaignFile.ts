@@ -1,6 +1,7 @@
 // Campaign files, in the format of `engage campaign export` and `engage campaign apply`.
 
-import { fetchDefinition } from "@/api/campaigns";
+import { campaignQuery, fetchDefinition } from "@/api/campaigns";
+import { queryClient } from "@/api/queryClient";
 import type { Definition } from "@/api/types";
 import { readTextFile, saveFile } from "@/lib/files";
 import { isObject, parseWrittenJson } from "@/lib/json";
@@ -13,9 +14,11 @@ export function toFileName(id: string): string {
 }
 
 /** The file records a pause, so that `engage campaign apply` does not start the campaign on another cluster. */
-export async function downloadCampaign(id: string, isPaused: boolean): Promise<void> {
+export async function downloadCampaign(id: string): Promise<void> {
   const { definition } = await fetchDefinition(id);
-  const content = isPaused ? { paused: true, ...definition } : definition;
+  // The page may not show a colleague's pause yet.
+  const { state } = await queryClient.fetchQuery({ ...campaignQuery(id), staleTime: 0 });
+  const content = state === "paused" ? { paused: true, ...definition } : definition;
   saveFile(toFileName(id), new Blob([JSON.stringify(content, null, 2), "\n"], { type: "application/json" }));
 }
 
