@@ -461,6 +461,8 @@ test("the feed of changed responses matches its description", async (t) => {
   await askOf(own, "POST /v1/messages", { key: null, body: { token: token("ann"), device: "d1", messages } }, 200);
   const first = await askOf(own, changes, {}, 200);
   assert.match(first.body, /"change":"put"/);
+  const page = await askOf(own, changes, { headers: { accept: "application/json" } }, 200);
+  assert.deepEqual([page.body.changes, page.body.more], [[JSON.parse(first.body)], false]);
   await askOf(own, "DELETE /v1/users/{user}", { user: "ann" }, 204);
   const query = `?after=${first.headers.get("engage-cursor")}`;
   assert.match((await askOf(own, changes, { query }, 200)).body, /"change":"delete"/);

@@ -20,6 +20,7 @@ use super::outcomes::{CURSOR_HEADER, MORE_HEADER};
 use crate::http::export::{Format, json};
 use crate::http::middleware::audit;
 use crate::http::problem::Problem;
+use crate::http::request::accept;
 use crate::http::request::input::{self, Query};
 use crate::http::state::{Api, CallError};
 
@@ -46,6 +47,16 @@ pub(crate) struct ChangeLine {
     /// The row of an export. Present in a `put`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub response: Option<ResponseLine>,
+}
+
+/// A page of changes.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub(crate) struct ResponseChangePage {
+    pub changes: Vec<ChangeLine>,
+    /// The cursor to resume from. Present even if the page is empty.
+    pub cursor: String,
+    /// Whether more changes are available immediately.
+    pub more: bool,
 }
 
 impl From<&FeedChange> for ChangeLine {
@@ -85,7 +96,7 @@ impl From<ChangesError> for Problem {
         ("limit" = Option<u64>, Query, description = "Maximum number of changes in the response. Defaults to 1000.", minimum = 1, maximum = 10000),
     ),
     responses(
-        (status = 200, description = "The next changes.", content((ChangeLine = "application/x-ndjson")),
+        (status = 200, description = "The next changes, as lines, or as one object if `Accept` prefers JSON.", content((ChangeLine = "application/x-ndjson"), (ResponseChangePage = "application/json")),
             headers(("Engage-Cursor" = String, description = "The cursor to resume from."), ("Engage-More" = String, description = "`true` if more changes are available immediately."))),
         (status = 410, description = "`cursor_expired`: the cursor is too old, or is from before a restore. Delete your copy, and start again without `after`."),
     ),
@@ -106,7 +117,13 @@ pub(crate) async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, r
     if page.has_more {
         response.insert_header((MORE_HEADER, "true"));
     }
-    Ok(response.body(json::lines(page.changes.iter().map(ChangeLine::from))))
+    let changes = page.changes.iter().map(ChangeLine::from);
+    // Lines win a tie, because many HTTP libraries list JSON in `Accept` by default.
+    if accept::quality(&request, "application/json") > accept::quality(&request, "application/x-ndjson") {
+        let body = ResponseChangePage { changes: changes.collect(), cursor: page.cursor.to_string(), more: page.has_more };
+        return Ok(response.content_type("application/json").body(json::line(&body)));
+    }
+    Ok(response.body(json::lines(changes)))
 }
 
 fn parse_cursor(text: &str) -> Result<ChangeCursor, Problem> {
