@@ -2342,6 +2342,12 @@ export interface components {
             result: components["schemas"]["RequestResult"];
             type: "requested";
         };
+        ResponseChangePage: {
+            changes: components["schemas"]["ChangeLine"][];
+            cursor: string;
+            more: boolean;
+            warnings?: string[];
+        };
         ResponseLine: {
             at: number;
             attributes: {
@@ -7094,6 +7100,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
+                    "application/json": components["schemas"]["ResponseChangePage"];
                     "application/x-ndjson": string;
                 };
             };
