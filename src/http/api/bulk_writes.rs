@@ -15,8 +15,8 @@ use crate::http::state::{Api, CallError, IDS_MAX};
 use crate::interfaces::ReadError;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::version::Version;
-use crate::ledger::reads::necessity::Necessity;
 use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
+use crate::ledger::reads::write_checks::WriteCheck;
 use crate::ledger::{Command, Reply};
 use crate::util::{batches, clock};
 
@@ -105,15 +105,15 @@ impl Writer<'_> {
         for _ in 0..IDS_MAX {
             for (shard, numbered) in self.group_by_shard(std::mem::take(&mut open)) {
                 let (positions, commands): (Vec<usize>, Vec<Command>) = numbered.into_iter().unzip();
-                let reply = self.api.read.targeting(shard, &TargetingQuery::Necessities(commands)).await?;
-                let TargetingReply::Necessities(necessities) = reply else { return Err(ReadError) };
-                for (position, necessity) in positions.into_iter().zip(necessities) {
-                    match necessity {
-                        Necessity::Needed => {}
-                        Necessity::Redundant => {
+                let reply = self.api.read.targeting(shard, &TargetingQuery::WriteChecks(commands)).await?;
+                let TargetingReply::WriteChecks(checks) = reply else { return Err(ReadError) };
+                for (position, check) in positions.into_iter().zip(checks) {
+                    match check {
+                        WriteCheck::Needed => {}
+                        WriteCheck::Redundant => {
                             redundant.insert(position);
                         }
-                        Necessity::Redirected(command) => open.push((position, *command)),
+                        WriteCheck::Redirected(command) => open.push((position, *command)),
                     }
                 }
             }

@@ -21,4 +21,4 @@ pub(crate) mod lookup;
 pub(crate) mod usage;
 pub mod assignment_list;
 pub mod listed_users;
-pub mod necessity;
+pub mod write_checks;

@@ -14,8 +14,8 @@ use super::export::UserExtras;
 use super::link::{LinkQuery, LinkState};
 use super::listed_users::{ListPage, ListQuery};
 use super::lookup::{Contact, LookupPage, LookupQuery};
-use super::necessity::Necessity;
 use super::sample::{MemberPage, MemberQuery, Sample, SampleQuery};
+use super::write_checks::WriteCheck;
 use crate::ledger::audit::AuditEntry;
 use crate::ledger::campaign::Campaign;
 use crate::ledger::campaign::experiment::ArmCounts;
@@ -105,7 +105,7 @@ pub enum TargetingQuery {
     /// A page of a campaign's list. Nodes of 0.8.0 do not respond to it.
     ListedUsers(ListQuery),
     /// Whether each of these commands would change its user. Nodes of 0.8.0 do not respond to it.
-    Necessities(Vec<Command>),
+    WriteChecks(Vec<Command>),
 }
 
 /// The result of a [`TargetingQuery`].
@@ -165,7 +165,7 @@ pub enum TargetingReply {
     ImportedAt(Vec<Option<LedgerTime>>),
     /// `None` if the list was freed.
     ListedUsers(Option<ListPage>),
-    Necessities(Vec<Necessity>),
+    WriteChecks(Vec<WriteCheck>),
 }
 
 impl TargetingQuery {
@@ -202,7 +202,7 @@ impl TargetingQuery {
             | TargetingQuery::ErasedAt(_)
             | TargetingQuery::ImportedAt { .. }
             | TargetingQuery::ListedUsers(_)
-            | TargetingQuery::Necessities(_)
+            | TargetingQuery::WriteChecks(_)
             | TargetingQuery::Sample(_) => None,
         }
     }
@@ -242,7 +242,7 @@ impl Ledger {
             }
             TargetingQuery::Contacts(ids) => TargetingReply::Contacts(self.population(at).contacts(ids)),
             TargetingQuery::ListedUsers(query) => TargetingReply::ListedUsers(self.population(at).listed_users(query)),
-            TargetingQuery::Necessities(commands) => TargetingReply::Necessities(self.population(at).necessities(commands)),
+            TargetingQuery::WriteChecks(commands) => TargetingReply::WriteChecks(self.population(at).check_writes(commands)),
             TargetingQuery::HasSettledContent { user, id, fingerprint } => {
                 TargetingReply::HasSettledContent(self.known(user).and_then(|user| user.has_settled_content(id, *fingerprint)))
             }

@@ -50,12 +50,12 @@ pub struct Row {
     pub values: Vec<Option<String>>,
     /// The hash of each of its units. If there is none, the response is its own unit.
     pub units: Vec<u64>,
-    pub marks: Vec<Mark>,
+    pub fields: Vec<TallyField>,
 }
 
 /// One number of a [`GroupTally`], to which a response adds 1. Questions and labels are indexes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Mark {
+pub enum TallyField {
     Response,
     Valid { question: u16 },
     Invalid { question: u16 },
@@ -65,7 +65,7 @@ pub enum Mark {
 impl Row {
     fn bytes(&self) -> usize {
         let values: usize = self.values.iter().map(|value| VALUE_BYTES + value.as_ref().map_or(0, String::len)).sum();
-        ROW_BYTES + values + size_of_val(self.units.as_slice()) + size_of_val(self.marks.as_slice())
+        ROW_BYTES + values + size_of_val(self.units.as_slice()) + size_of_val(self.fields.as_slice())
     }
 }
 
@@ -91,7 +91,7 @@ impl<'a> RowWriter<'a> {
         let Some(reading) = self.counter.read(response) else { return };
         reading.answers.add_to(&mut self.counts);
         let units = self.units_of(&reading);
-        let row = Row { period: reading.period, values: reading.values, units, marks: take_marks(&mut self.counts) };
+        let row = Row { period: reading.period, values: reading.values, units, fields: take_fields(&mut self.counts) };
         self.bytes += row.bytes();
         self.rows.push(row);
     }
@@ -118,21 +118,21 @@ impl<'a> RowWriter<'a> {
     }
 }
 
-/// Returns the marks of the one response that `counts` holds, and resets its numbers.
-fn take_marks(counts: &mut GroupTally) -> Vec<Mark> {
-    let mut marks = Vec::new();
-    let mut take = |count: &mut u64, mark: Mark| {
+/// Returns the fields of the one response that `counts` holds, and resets its numbers.
+fn take_fields(counts: &mut GroupTally) -> Vec<TallyField> {
+    let mut fields = Vec::new();
+    let mut take = |count: &mut u64, field: TallyField| {
         if std::mem::take(count) > 0 {
-            marks.push(mark);
+            fields.push(field);
         }
     };
-    take(&mut counts.responses, Mark::Response);
+    take(&mut counts.responses, TallyField::Response);
     for (counted, question) in counts.questions.iter_mut().zip(0..=u16::MAX) {
-        take(&mut counted.count, Mark::Valid { question });
-        take(&mut counted.invalid, Mark::Invalid { question });
+        take(&mut counted.count, TallyField::Valid { question });
+        take(&mut counted.invalid, TallyField::Invalid { question });
         for (count, label) in counted.counts.iter_mut().zip(0..=u16::MAX) {
-            take(count, Mark::Label { question, label });
+            take(count, TallyField::Label { question, label });
         }
     }
-    marks
+    fields
 }

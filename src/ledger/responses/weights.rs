@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::rows::{Mark, Row};
+use super::rows::{Row, TallyField};
 use super::summary::{GroupTally, slot};
 
 /// The weight of one unit. Every number up to 22 divides it, so the weights of small units are exact.
@@ -36,43 +36,45 @@ pub(crate) struct QuestionWeights {
 #[derive(Default)]
 pub(crate) struct GroupCounts {
     /// The responses that are their own units.
-    without_unit: MarkCounts,
+    without_unit: FieldCounts,
     /// The other responses. Each is here once, even if it is in several of `units`.
-    with_unit: MarkCounts,
-    units: BTreeMap<u64, MarkCounts>,
+    with_unit: FieldCounts,
+    units: BTreeMap<u64, FieldCounts>,
 }
 
-/// How often each mark occurred, sorted by mark. Most units have few responses, so a [`GroupTally`] would be mostly zeros.
+/// How often each field occurred, sorted by field. Most units have few responses, so a [`GroupTally`] would be mostly zeros.
 #[derive(Default)]
-struct MarkCounts(Vec<(Mark, u32)>);
+struct FieldCounts(Vec<(TallyField, u32)>);
 
 impl GroupCounts {
     /// Counts a row. Returns the approximate growth in bytes.
     pub fn add(&mut self, row: &Row) -> usize {
         if row.units.is_empty() {
-            return self.without_unit.add(&row.marks);
+            return self.without_unit.add(&row.fields);
         }
         let units_before = self.units.len();
-        let mut bytes = self.with_unit.add(&row.marks);
+        let mut bytes = self.with_unit.add(&row.fields);
         for unit in &row.units {
-            bytes += self.units.entry(*unit).or_default().add(&row.marks);
+            bytes += self.units.entry(*unit).or_default().add(&row.fields);
         }
         bytes + UNIT_BYTES * (self.units.len() - units_before)
     }
 
     pub fn responses(&self) -> u64 {
-        self.without_unit.get(Mark::Response) + self.with_unit.get(Mark::Response)
+        self.without_unit.get(TallyField::Response) + self.with_unit.get(TallyField::Response)
     }
 
     /// Returns the counts without weights.
     pub fn tally(&self) -> GroupTally {
         let mut tally = GroupTally::default();
-        for (mark, count) in self.without_unit.iter().chain(self.with_unit.iter()) {
-            match mark {
-                Mark::Response => tally.responses += count,
-                Mark::Valid { question } => slot(&mut tally.questions, question.into()).count += count,
-                Mark::Invalid { question } => slot(&mut tally.questions, question.into()).invalid += count,
-                Mark::Label { question, label } => *slot(&mut slot(&mut tally.questions, question.into()).counts, label.into()) += count,
+        for (field, count) in self.without_unit.iter().chain(self.with_unit.iter()) {
+            match field {
+                TallyField::Response => tally.responses += count,
+                TallyField::Valid { question } => slot(&mut tally.questions, question.into()).count += count,
+                TallyField::Invalid { question } => slot(&mut tally.questions, question.into()).invalid += count,
+                TallyField::Label { question, label } => {
+                    *slot(&mut slot(&mut tally.questions, question.into()).counts, label.into()) += count
+                }
             }
         }
         tally
@@ -80,14 +82,14 @@ impl GroupCounts {
 
     pub fn weights(&self) -> GroupWeights {
         let mut weights = GroupWeights::default();
-        for (mark, count) in self.without_unit.iter() {
-            weights.add(mark, count, UNIT_WEIGHT * count);
+        for (field, count) in self.without_unit.iter() {
+            weights.add(field, count, UNIT_WEIGHT * count);
         }
         for unit in self.units.values() {
-            for (mark, count) in unit.iter() {
+            for (field, count) in unit.iter() {
                 // The stops of a tour have labels, but no valid answers and no weight.
-                let answers = if let Mark::Label { question, .. } = mark { unit.get(Mark::Valid { question }) } else { 0 };
-                weights.add(mark, 1, (UNIT_WEIGHT * count).checked_div(answers).unwrap_or(0));
+                let answers = if let TallyField::Label { question, .. } = field { unit.get(TallyField::Valid { question }) } else { 0 };
+                weights.add(field, 1, (UNIT_WEIGHT * count).checked_div(answers).unwrap_or(0));
             }
         }
         weights
@@ -95,13 +97,13 @@ impl GroupCounts {
 }
 
 impl GroupWeights {
-    /// Adds this many units that have the mark. Only a label has a weight.
-    fn add(&mut self, mark: Mark, units: u64, weight: u64) {
-        match mark {
-            Mark::Response => self.units += units,
-            Mark::Valid { question } => slot(&mut self.questions, question.into()).units += units,
-            Mark::Invalid { .. } => {}
-            Mark::Label { question, label } => *slot(&mut slot(&mut self.questions, question.into()).labels, label.into()) += weight,
+    /// Adds this many units that have the field. Only a label has a weight.
+    fn add(&mut self, field: TallyField, units: u64, weight: u64) {
+        match field {
+            TallyField::Response => self.units += units,
+            TallyField::Valid { question } => slot(&mut self.questions, question.into()).units += units,
+            TallyField::Invalid { .. } => {}
+            TallyField::Label { question, label } => *slot(&mut slot(&mut self.questions, question.into()).labels, label.into()) += weight,
         }
     }
 
@@ -112,28 +114,28 @@ impl GroupWeights {
     }
 }
 
-impl MarkCounts {
+impl FieldCounts {
     /// Returns the growth in bytes.
-    fn add(&mut self, marks: &[Mark]) -> usize {
+    fn add(&mut self, fields: &[TallyField]) -> usize {
         let capacity_before = self.0.capacity();
-        for &mark in marks {
-            match self.position(mark) {
+        for &field in fields {
+            match self.position(field) {
                 Ok(index) => self.0[index].1 += 1,
-                Err(index) => self.0.insert(index, (mark, 1)),
+                Err(index) => self.0.insert(index, (field, 1)),
             }
         }
-        size_of::<(Mark, u32)>() * (self.0.capacity() - capacity_before)
+        size_of::<(TallyField, u32)>() * (self.0.capacity() - capacity_before)
     }
 
-    fn get(&self, mark: Mark) -> u64 {
-        self.position(mark).map_or(0, |index| u64::from(self.0[index].1))
+    fn get(&self, field: TallyField) -> u64 {
+        self.position(field).map_or(0, |index| u64::from(self.0[index].1))
     }
 
-    fn position(&self, mark: Mark) -> Result<usize, usize> {
-        self.0.binary_search_by_key(&mark, |(known, _)| *known)
+    fn position(&self, field: TallyField) -> Result<usize, usize> {
+        self.0.binary_search_by_key(&field, |(known, _)| *known)
     }
 
-    fn iter(&self) -> impl Iterator<Item = (Mark, u64)> {
-        self.0.iter().map(|(mark, count)| (*mark, u64::from(*count)))
+    fn iter(&self) -> impl Iterator<Item = (TallyField, u64)> {
+        self.0.iter().map(|(field, count)| (*field, u64::from(*count)))
     }
 }

@@ -173,9 +173,9 @@ impl Read for Shards {
                 let query = query.clone();
                 self.scan(*shard, move |population| TargetingReply::ListedUsers(population.listed_users(&query))).await
             }
-            Query::Targeting(shard, TargetingQuery::Necessities(commands)) => {
+            Query::Targeting(shard, TargetingQuery::WriteChecks(commands)) => {
                 let commands = commands.clone();
-                self.scan(*shard, move |population| TargetingReply::Necessities(population.necessities(&commands))).await
+                self.scan(*shard, move |population| TargetingReply::WriteChecks(population.check_writes(&commands))).await
             }
             Query::UsersWith { .. } => {
                 let searching = async {

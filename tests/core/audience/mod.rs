@@ -2,7 +2,7 @@
 
 pub mod targeting;
 mod write_times;
-mod necessity;
+mod write_checks;
 mod conditions;
 mod eligibility;
 mod explanations;

@@ -127,10 +127,10 @@ impl RowTable {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ledger::responses::rows::Mark;
+    use crate::ledger::responses::rows::TallyField;
 
     fn row(value: Option<String>) -> Row {
-        Row { period: None, values: vec![value], units: Vec::new(), marks: vec![Mark::Response] }
+        Row { period: None, values: vec![value], units: Vec::new(), fields: vec![TallyField::Response] }
     }
 
     fn ranking() -> RowTable {

@@ -14,7 +14,7 @@ use crate::ledger::user::User;
 
 /// Whether a command has to be committed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Necessity {
+pub enum WriteCheck {
     Needed,
     Redundant,
     /// The user was merged into another ID. The answer is that for this command, which is addressed to that ID.
@@ -23,19 +23,19 @@ pub enum Necessity {
 
 impl Population {
     /// Returns one entry for each command, without regard to the others.
-    pub(crate) fn necessities(&self, commands: &[Command]) -> Vec<Necessity> {
-        commands.iter().map(|command| self.necessity(command)).collect()
+    pub(crate) fn check_writes(&self, commands: &[Command]) -> Vec<WriteCheck> {
+        commands.iter().map(|command| self.check_write(command)).collect()
     }
 
-    fn necessity(&self, command: &Command) -> Necessity {
+    fn check_write(&self, command: &Command) -> WriteCheck {
         let stored = command.user().and_then(|id| self.users.get(id));
         let user = stored.map(|stored| stored.user(self.carry)).unwrap_or_default();
         if let Some(redirected) = user.merged_into().and_then(|into| command.redirected(into)) {
-            return Necessity::Redirected(Box::new(redirected));
+            return WriteCheck::Redirected(Box::new(redirected));
         }
         // A due timer or a merge in progress is about to change the user.
         if user.due.is_some_and(|due| due <= self.at) || user.open_merges().next().is_some() {
-            return Necessity::Needed;
+            return WriteCheck::Needed;
         }
         let is_redundant = match command {
             Command::SetAttributes { patch, .. } => targeting::is_redundant(&user, patch, self.at),
@@ -43,7 +43,7 @@ impl Population {
             Command::Unlist { campaign, .. } => self.is_listed(&user, campaign) == Some(false),
             _ => false,
         };
-        if is_redundant { Necessity::Redundant } else { Necessity::Needed }
+        if is_redundant { WriteCheck::Redundant } else { WriteCheck::Needed }
     }
 
     /// Returns `None` if the campaign's list cannot change. The command then reports why.
