@@ -58,3 +58,35 @@ impl Drop for ProgressDisplay {
         self.end();
     }
 }
+
+/// The progress of a command that sends its users in batches, and is safe to run again.
+pub(super) struct BatchProgress {
+    display: ProgressDisplay,
+    /// Follows the numbers, as in "5 of 20 users added".
+    label: &'static str,
+    done: usize,
+    total: usize,
+}
+
+impl BatchProgress {
+    pub(super) fn new(total: usize, label: &'static str) -> BatchProgress {
+        BatchProgress { display: ProgressDisplay::new(), label, done: 0, total }
+    }
+
+    /// Counts a finished batch. A command with only one batch shows no progress.
+    pub(super) fn advance(&mut self, batch_len: usize) {
+        self.done += batch_len;
+        if batch_len < self.total {
+            self.display.count(self.done as u64, self.total as u64, self.label);
+        }
+    }
+
+    /// Adds to a batch's error how many users the earlier batches had.
+    pub(super) fn explain(&self, error: impl Into<anyhow::Error>) -> anyhow::Error {
+        let BatchProgress { label, done, total, .. } = self;
+        if *done == 0 {
+            return error.into();
+        }
+        error.into().context(format!("{done} of {total} {label} so far; it is safe to run the command again"))
+    }
+}

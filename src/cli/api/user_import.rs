@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use crate::cli::output;
 use crate::cli::polling::with_retries;
-use crate::cli::progress::ProgressDisplay;
+use crate::cli::progress::BatchProgress;
 use crate::cli::target::{Permission, Target};
 use crate::cli::user_list::{self, ListFile, ListOptions};
 use crate::client::{Api, ApiError, ImportedAttributes};
@@ -71,22 +71,17 @@ impl Import {
 async fn send(api: &Api, items: &[Item<'_>], report: &mut Report) -> anyhow::Result<()> {
     let batches = batches::split(items, BATCH_USERS_MAX, BATCH_MAX_BYTES, |(user, attributes)| user.len() + attributes.bytes());
     let mut results = stream::iter(batches.iter().copied()).map(|batch| send_batch(api, batch)).buffered(REQUESTS_MAX);
-    let mut progress = ProgressDisplay::new();
-    let mut done = 0;
+    let mut progress = BatchProgress::new(items.len(), "users done");
     for batch in &batches {
         let result = results.next().await.expect("each batch has a result").map_err(user_list::explain_old_node);
-        let imported =
-            result.with_context(|| format!("{done} of {} users done so far; it is safe to run the command again", items.len()))?;
+        let imported = result.map_err(|error| progress.explain(error))?;
         report.updated += imported.updated;
         report.unchanged += imported.unchanged;
         for item in imported.rejected {
             let (user, _) = batch.get(item.index).context("the node rejected an item that was not sent")?;
             report.rejected.push(Rejection { user: (*user).to_owned(), detail: item.detail });
         }
-        done += batch.len();
-        if batches.len() > 1 {
-            progress.count(done as u64, items.len() as u64, "users");
-        }
+        progress.advance(batch.len());
     }
     Ok(())
 }

@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::OutputOptions;
 use super::replacement::Replacement;
 use crate::cli::polling::with_retries;
-use crate::cli::progress::ProgressDisplay;
+use crate::cli::progress::BatchProgress;
 use crate::cli::target::Permission;
 use crate::cli::user_list::{self, ListFile, ListOptions};
 use crate::cli::{escape, output, value_parsers};
@@ -133,19 +133,14 @@ impl Add {
     }
 
     async fn send(&self, api: &Api, users: &[String], change: Change, report: &mut Report) -> anyhow::Result<()> {
-        let what = match change {
+        let label = match change {
             Change::Add => "users added",
             Change::Remove => "users removed",
         };
-        let mut progress = ProgressDisplay::new();
-        let mut done = 0;
+        let mut progress = BatchProgress::new(users.len(), label);
         for batch in users.chunks(BATCH_USERS_MAX) {
-            let results = match with_retries(async || self.send_batch(api, batch, change).await).await {
-                Err(error) if done > 0 => {
-                    return Err(error).context(format!("{done} of {} {what} so far; it is safe to run the command again", users.len()));
-                }
-                results => results?,
-            };
+            let results = with_retries(async || self.send_batch(api, batch, change).await).await;
+            let results = results.map_err(|error| progress.explain(error))?;
             // Match results by position: the node omits the user ID from a result if the ID is invalid.
             for (user, item) in batch.iter().zip(results) {
                 match item.status.as_str() {
@@ -155,10 +150,7 @@ impl Add {
                     _ => report.rejected.push(Rejection { user: user.clone(), detail: item.detail.unwrap_or_default() }),
                 }
             }
-            done += batch.len();
-            if users.len() > BATCH_USERS_MAX {
-                progress.count(done as u64, users.len() as u64, what);
-            }
+            progress.advance(batch.len());
         }
         Ok(())
     }

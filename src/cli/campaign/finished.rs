@@ -5,7 +5,7 @@
 use std::collections::{BTreeSet, HashSet};
 use std::path::PathBuf;
 
-use anyhow::{Context as _, bail};
+use anyhow::bail;
 use clap::{Args, ValueEnum};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use super::OutputOptions;
 use super::add::BATCH_USERS_MAX;
 use crate::cli::polling::with_retries;
-use crate::cli::progress::ProgressDisplay;
+use crate::cli::progress::BatchProgress;
 use crate::cli::target::Permission;
 use crate::cli::user_list::{self, ListFile, ListOptions};
 use crate::cli::{confirmation, output, value_parsers};
@@ -112,10 +112,7 @@ impl Finished {
         let sent = self.send(&api, &entries, earlier_dates, &mut report).await;
         user_list::report_rejections("rejected", &report.rejected);
         output::warnings(&report.warnings);
-        match report.marked + report.unchanged {
-            0 => sent?,
-            done => sent.with_context(|| format!("{done} of {} users done so far; it is safe to run the command again", entries.len()))?,
-        }
+        sent?;
         let verb = if self.undo { "no longer marked" } else { "marked" };
         let summary = format!("{} {verb} as finished in {}, {} unchanged", output::count(report.marked, "user"), self.id, report.unchanged);
         output::ignore_broken_pipe(if self.options.json { output::json(&report) } else { output::data(summary) })?;
@@ -193,13 +190,11 @@ impl Finished {
 
     async fn send(&self, api: &Api, entries: &[Entry], earlier_dates: EarlierDates, report: &mut Report) -> anyhow::Result<()> {
         let keeps_later = earlier_dates == EarlierDates::Skip;
-        let mut progress = ProgressDisplay::new();
-        for (index, batch) in entries.chunks(BATCH_USERS_MAX).enumerate() {
-            if entries.len() > BATCH_USERS_MAX {
-                progress.count((index * BATCH_USERS_MAX) as u64, entries.len() as u64, "users");
-            }
+        let mut progress = BatchProgress::new(entries.len(), "users done");
+        for batch in entries.chunks(BATCH_USERS_MAX) {
             let users: Vec<Value> = batch.iter().map(Entry::to_json).collect();
-            let reply = with_retries(async || api.mark_finished(&self.id, &users, self.undo, keeps_later).await).await?;
+            let reply = with_retries(async || api.mark_finished(&self.id, &users, self.undo, keeps_later).await).await;
+            let reply = reply.map_err(|error| progress.explain(error))?;
             for (entry, item) in batch.iter().zip(reply.results) {
                 match item.status.as_str() {
                     "marked" => report.marked += 1,
@@ -212,6 +207,7 @@ impl Finished {
                     report.warnings.push(warning);
                 }
             }
+            progress.advance(batch.len());
         }
         Ok(())
     }
