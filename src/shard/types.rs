@@ -106,7 +106,9 @@ impl Data {
     pub(crate) fn held_bytes(&self) -> u64 {
         let held = |command: &Command| {
             let heap_bytes = match command {
-                Command::SetAttributes { patch, .. } | Command::Identify { identify: Identify { patch, .. }, .. } => patch.overhead_bytes(),
+                Command::SetAttributes { patch, .. }
+                | Command::Identify { identify: Identify { patch, .. }, .. }
+                | Command::Group { identify: Identify { patch, .. }, .. } => patch.overhead_bytes(),
                 Command::Publish { .. } => size_of::<Engagement>(),
                 _ => 0,
             };
@@ -211,7 +213,9 @@ pub(crate) fn command_bytes(command: &Command) -> u64 {
         Command::ChangeCampaign { change: Change::Edit(edit), .. } => 64 + edit.author.len() + campaign_bytes(&edit.spec),
         Command::ChangeCampaign { .. } => 64,
         Command::CopyCampaign(campaign) => campaign_bytes(campaign.spec()),
-        Command::SetAttributes { patch, .. } | Command::Identify { identify: Identify { patch, .. }, .. } => 16 + patch.bytes(),
+        Command::SetAttributes { patch, .. }
+        | Command::Identify { identify: Identify { patch, .. }, .. }
+        | Command::Group { identify: Identify { patch, .. }, .. } => 16 + patch.bytes(),
         Command::Track { track, .. } => 32 + track.event.as_str().len() + size_of_val(&*track.evaluations),
         Command::TrackWithValues { track, values, .. } => {
             32 + track.event.as_str().len() + size_of_val(&*track.evaluations) + values.bytes()

@@ -56,6 +56,15 @@ for (const [index, sdk] of SDKS.entries()) {
       assert.deepEqual((await get(`/v1/users/${userId}/attributes`)).attributes, ATTRIBUTES);
     });
 
+    test("group stores one account, without the user's traits", async () => {
+      const userId = `employee-${index}`;
+      const context = { traits: { email: "ann@example.com" } };
+      await send([["group", { userId, groupId: "acme", traits: { plan: "pro", seats: 8 } }]]);
+      await send([["group", { userId, groupId: "globex", traits: { id: 7, plan: "free" }, context }]]);
+      assert.deepEqual((await send([["group", { userId, groupId: "globex" }]])).counts, { accepted: 1, ignored: 0, rejected: 0 });
+      assert.deepEqual((await get(`/v1/users/${userId}/attributes`)).attributes, { "account.id": "globex", "account.plan": "free" });
+    });
+
     test("track triggers a campaign, and a resent message counts once", async () => {
       const userId = `buyer-${index}`;
       const checkout = (messageId, total) => ["track", { userId, event: "checkout", messageId, properties: { cart: { total } } }];

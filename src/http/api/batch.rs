@@ -1,4 +1,4 @@
-//! `POST /v1/batch`: accepts events, traits and aliases from the server SDKs of Segment and RudderStack.
+//! `POST /v1/batch`: accepts events, traits, groups and aliases from the server SDKs of Segment and RudderStack.
 //!
 //! The SDKs retry a whole batch after a 429 or 5xx, and ignore the body of a 200. A retryable failure therefore fails
 //! the request, and invalid items are logged and counted as well as returned.
@@ -28,8 +28,9 @@ use crate::ledger::model::reply::AttributesReply;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::reads::query::{TargetingQuery, TargetingReply};
 use crate::ledger::targeting::Identity;
+use crate::ledger::targeting::attributes::AttributePatch;
 use crate::ledger::{Command, Reply};
-use crate::protocol::api::analytics::{Batch, BatchContext, EventFilter, Item, ItemError, Operation, Rejections, Traits};
+use crate::protocol::api::analytics::{Account, Batch, BatchContext, EventFilter, Item, ItemError, Operation, Rejections, Traits};
 use crate::protocol::code::Code;
 use crate::services::merges::{MergeError, Merges};
 use crate::services::tracking::{EventError, TestedEvent, Triggers};
@@ -67,14 +68,15 @@ pub(crate) struct AnalyticsBatch {
 #[schema(rename_all = "camelCase")]
 #[expect(dead_code, reason = "only used to generate the document")]
 pub(crate) struct AnalyticsMessage {
-    /// `track` is an event, `identify` sets attributes and `alias` merges two IDs. Other types are ignored.
+    /// `track` is an event, `identify` sets attributes, `group` sets the user's account and `alias` merges two IDs.
+    /// Other types are ignored.
     #[schema(rename = "type")]
     kind: String,
     /// The user. An integer is also accepted.
     user_id: Option<String>,
     /// The user, if there is no `userId`. Its data expires after 30 days without an update, unless it connects.
     anonymous_id: Option<String>,
-    /// The message's time, in ISO 8601. An old event fires no trigger, and an old `identify` replaces no newer value.
+    /// The message's time, in ISO 8601. An old event fires no trigger, and old traits replace no newer value.
     timestamp: Option<String>,
     /// For `track`: the event's ID. The same event name and ID count once within 24 hours.
     message_id: Option<String>,
@@ -83,7 +85,8 @@ pub(crate) struct AnalyticsMessage {
     /// For `track`: the event's properties, up to 32 KiB.
     #[schema(value_type = Option<Object>)]
     properties: Option<String>,
-    /// For `identify`: the attributes to set. Nested objects are flattened to dotted names.
+    /// For `identify`: the attributes to set. Nested objects are flattened to dotted names. For `group`: the same,
+    /// with `account.` before each name.
     #[schema(value_type = Option<Object>)]
     traits: Option<String>,
     /// For `identify`: `context.traits` is also read. `traits` takes precedence.
@@ -91,6 +94,9 @@ pub(crate) struct AnalyticsMessage {
     context: Option<String>,
     /// For `alias`: the ID to merge into the user.
     previous_id: Option<String>,
+    /// For `group`: the account's ID, up to 128 bytes, which is stored as `account.id`. An integer is also accepted.
+    /// Another ID than the stored one removes the user's other `account.*` attributes.
+    group_id: Option<String>,
 }
 
 /// The result of a batch.
@@ -224,7 +230,11 @@ async fn process(api: &Api, merges: &Merges, request: &HttpRequest, payload: web
 
 /// Returns how many users to process concurrently, so that large traits cannot multiply the request's memory.
 fn users_in_flight_max(sequences: &[Vec<Item>]) -> usize {
-    let patch_bytes = |item: &Item| if let Operation::Identify(traits) = &item.operation { traits.patch_bytes } else { 0 };
+    let patch_bytes = |item: &Item| match &item.operation {
+        Operation::Identify(traits) => traits.patch_bytes,
+        Operation::Group(account) => account.patch_bytes,
+        Operation::Track(_) | Operation::Alias(_) => 0,
+    };
     let largest = sequences.iter().flatten().map(patch_bytes).fold(1, usize::max);
     (PATCHES_IN_FLIGHT_MAX_BYTES / largest).clamp(1, USERS_IN_FLIGHT_MAX)
 }
@@ -237,9 +247,9 @@ fn lone_identify(items: &[Item]) -> Option<(&Item, &Traits)> {
     }
 }
 
-fn to_identify(item: &Item, traits: &Traits) -> Identify {
+fn to_identify(item: &Item, patch: AttributePatch) -> Identify {
     let identity = if item.is_anonymous { Identity::Anonymous } else { Identity::Known };
-    Identify { patch: traits.parse(), identity, occurred_at: item.occurred_at }
+    Identify { patch, identity, occurred_at: item.occurred_at }
 }
 
 /// Counts and logs the rejected items. Error details are not logged, because they can contain user data.
@@ -305,7 +315,7 @@ impl Runner<'_> {
         for (item, traits) in users.iter().filter_map(|items| lone_identify(items)) {
             let (items, commands) = by_shard.entry(self.api.read.shard_of(&item.user)).or_default();
             items.push(item);
-            commands.push(Command::Identify { user: item.user.clone(), identify: to_identify(item, traits) });
+            commands.push(Command::Identify { user: item.user.clone(), identify: to_identify(item, traits.parse()) });
         }
         let started = clock::monotonic();
         let calls =
@@ -343,9 +353,10 @@ impl Runner<'_> {
                 if merged.as_ref().is_err_and(is_temporary) {
                     return merged.map(|()| 0);
                 }
-                let dropped_count = self.identify(user.clone(), to_identify(item, traits)).await?;
+                let dropped_count = self.identify(user.clone(), to_identify(item, traits.parse())).await?;
                 merged.map(|()| dropped_count)
             }
+            Operation::Group(account) => self.group(item, account).await,
             Operation::Alias(previous) => match self.merges.merge(user.clone(), previous.clone()).await {
                 Ok(_) | Err(MergeError::Same) => Ok(0),
                 Err(error) => Err(merge::to_problem(self.api, error)),
@@ -360,7 +371,18 @@ impl Runner<'_> {
         self.dropped_count(self.api.call(Command::Identify { user, identify }).await?.reply)
     }
 
-    /// Reads the reply to an `identify`.
+    async fn group(&self, item: &Item, account: &Account) -> Result<u32, Problem> {
+        // Streams already contain these messages during an upgrade. They must neither fail their batches, as a 503
+        // would, nor end the time for a rollback, as the command would.
+        if !self.api.rules(self.api.read.shard_of(&item.user)).await?.stores_accounts() {
+            let detail = "the cluster has not switched to the formats that store a `group`; hint: finish the upgrade";
+            return Err(Problem::new(Code::BadRequest, detail));
+        }
+        let command = Command::Group { user: item.user.clone(), identify: to_identify(item, account.parse()) };
+        self.dropped_count(self.api.call(command).await?.reply)
+    }
+
+    /// Reads the reply to an `identify` or a `group`.
     fn dropped_count(&self, reply: Reply) -> Result<u32, Problem> {
         match reply {
             Reply::Attributes(AttributesReply::Identified { dropped_count }) => Ok(dropped_count),

@@ -1,6 +1,6 @@
 //! Skips the messages of a batch that are from before an erasure, where the ledger cannot tell (G17).
 //!
-//! The ledger itself skips an `identify` or an event whose time is before the user's erasure. Two kinds of message
+//! The ledger itself skips traits or an event whose time is before the user's erasure. Two kinds of message
 //! reach it without that time:
 //!
 //! - A merge has none.
@@ -48,7 +48,7 @@ fn merged_id(item: &Item) -> Option<&UserId> {
     match &item.operation {
         Operation::Alias(previous) => Some(previous),
         Operation::Identify(traits) => traits.merges.as_ref(),
-        Operation::Track(_) => None,
+        Operation::Track(_) | Operation::Group(_) => None,
     }
 }
 

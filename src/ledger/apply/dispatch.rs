@@ -3,6 +3,7 @@
 use crate::ledger::audit::AuditEntry;
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::capacity::Capacity;
+use crate::ledger::features::writes::{Identify, MessageKind};
 use crate::ledger::features::{deliveries, imports, picker, requests, targeting, test_delivery, triggers};
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::reply::{AckReply, AttachReply, ExceededLimit, ListReply, PublishReply, RequestReply, TrackReply};
@@ -115,11 +116,8 @@ impl Ledger {
             Command::SetAttributes { user, patch } => self.write_offline_data(&user, effects, |user, context, capacity| {
                 Reply::Attributes(targeting::set_attributes(user, context, patch, capacity))
             }),
-            Command::Identify { user, identify } => self.write_offline_data(&user, effects, |user, context, capacity| {
-                // A merge in progress may bring newer values of the old ID.
-                let waits = identify.identity == Identity::Merged && user.waits_for_merge(context);
-                if waits { Reply::NotYet } else { Reply::Attributes(targeting::identify(user, context, &identify, capacity)) }
-            }),
+            Command::Identify { user, identify } => self.identify(&user, &identify, MessageKind::Identify, effects),
+            Command::Group { user, identify } => self.identify(&user, &identify, MessageKind::Group, effects),
             Command::Track { user, track } => self.track(&user, &track, &RecordedValues::default(), effects),
             Command::TrackWithValues { user, track, values } => self.track(&user, &track, &values, effects),
             Command::Import { user, campaign, change } => {
@@ -187,6 +185,14 @@ impl Ledger {
             None | Some(AckReply::Unknown { .. }) if may_arrive_by_merge => Reply::NotYet,
             reply => Reply::Ack(reply.unwrap_or(AckReply::Unknown { id: ack.id, window: ack.window })),
         }
+    }
+
+    fn identify(&mut self, id: &UserId, identify: &Identify, kind: MessageKind, effects: &mut Vec<Effect>) -> Reply {
+        self.write_offline_data(id, effects, |user, context, capacity| {
+            // A merge in progress may bring newer values of the old ID.
+            let waits = identify.identity == Identity::Merged && user.waits_for_merge(context);
+            if waits { Reply::NotYet } else { Reply::Attributes(targeting::identify(user, context, identify, kind, capacity)) }
+        })
     }
 
     fn track(&mut self, id: &UserId, track: &Track, values: &RecordedValues, effects: &mut Vec<Effect>) -> Reply {

@@ -81,7 +81,7 @@ impl Ledger {
 
     fn is_from_before_erasure(&self, command: &Command) -> bool {
         let (id, occurred_at) = match command {
-            Command::Identify { user, identify } => (user, identify.occurred_at),
+            Command::Identify { user, identify } | Command::Group { user, identify } => (user, identify.occurred_at),
             Command::Track { user, track } | Command::TrackWithValues { user, track, .. } => (user, track.occurred_at),
             _ => return false,
         };

@@ -9,7 +9,7 @@ use super::requests::DAY;
 use super::test_delivery::TEST_LIFETIME;
 use super::triggers::{CountedEvents, Progress};
 use super::visitors::VISITOR_RETENTION;
-use super::writes::{Editor, Identify, WriteTimes};
+use super::writes::{Editor, Identify, MessageKind, WriteTimes};
 use crate::ledger::capacity::Capacity;
 use crate::ledger::model::reply::AttributesReply;
 use crate::ledger::model::{LedgerTime, Millis, Version, impl_extensible};
@@ -145,7 +145,11 @@ impl Targeting {
         let updated_at = self.updated_at.max(other.updated_at);
         if version.keeps_write_times() {
             let mut editor = Editor::new(Some(self), updated_at);
-            editor.absorb(&other);
+            if version.stores_accounts() {
+                editor.absorb_with_one_account(&other);
+            } else {
+                editor.absorb(&other);
+            }
             (self.attributes, self.write_times) = editor.finish();
         } else {
             self.attributes = self.attributes.with_defaults(&other.attributes);
@@ -215,10 +219,19 @@ pub(crate) fn is_redundant(user: &User, patch: &AttributePatch, at: LedgerTime) 
     !expires_soon && !targeting.attributes.is_changed_by(patch)
 }
 
-/// Applies the changes of an `identify` that are not outdated and that fit the limits for one user.
-pub(crate) fn identify(user: &mut User, context: &Context<'_>, identify: &Identify, capacity: Capacity) -> AttributesReply {
+/// Applies the changes of an `identify` or a `group` that are not outdated and that fit the limits for one user.
+pub(crate) fn identify(
+    user: &mut User,
+    context: &Context<'_>,
+    identify: &Identify,
+    kind: MessageKind,
+    capacity: Capacity,
+) -> AttributesReply {
     let mut editor = Editor::new(user.targeting(), context.at);
-    let dropped_count = editor.apply(identify);
+    let dropped_count = match kind {
+        MessageKind::Identify => editor.apply(identify),
+        MessageKind::Group => editor.apply_group(identify),
+    };
     let (attributes, write_times) = editor.finish();
     let is_stored = store_attributes(user, context, attributes, write_times, identify.identity, capacity);
     if is_stored { AttributesReply::Identified { dropped_count } } else { AttributesReply::Full }

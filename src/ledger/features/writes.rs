@@ -6,11 +6,15 @@
 //!
 //! Only a user's newest removals are remembered, and their number stops growing once the shard has room only for
 //! deliveries. In a merge, an attribute that the user removed after the other ID set it stays removed.
+//!
+//! The `account.*` attributes describe the one account that `account.id` names. A `group` message for another account
+//! replaces all of them or, if it is older than `account.id`, none.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::targeting::Targeting;
@@ -20,8 +24,17 @@ use crate::ledger::targeting::attributes::{AttributePatch, Attributes, Value, is
 
 /// How many of a user's newest removals are remembered.
 const REMOVALS_MAX: usize = 64;
+/// The attribute that holds a `group` message's `groupId`.
+const ACCOUNT_ID: &str = "account.id";
 
-/// An `identify` message of an analytics SDK, as it is committed.
+/// The type of the message that an [`Identify`] was read from.
+#[derive(Clone, Copy)]
+pub(crate) enum MessageKind {
+    Identify,
+    Group,
+}
+
+/// An `identify` or `group` message of an analytics SDK, as it is committed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
 pub struct Identify {
@@ -91,13 +104,29 @@ impl<'a> Editor<'a> {
 
     /// Adds the attributes of `other` that are missing here, as far as the limits allow, and then its removals.
     pub(crate) fn absorb(&mut self, other: &'a Targeting) {
+        self.absorb_attributes(other, |_| true);
+        self.absorb_removals(other);
+    }
+
+    /// Like [`Editor::absorb`], but leaves out the account of `other` unless it is or becomes this user's account.
+    pub(crate) fn absorb_with_one_account(&mut self, other: &'a Targeting) {
+        self.absorb_attributes(other, |name| name == ACCOUNT_ID);
+        let is_other_account = other.attributes.get(ACCOUNT_ID).is_some_and(|id| !self.has_account(id));
+        self.absorb_attributes(other, |name| !(is_other_account && describes_account(name)));
+        self.absorb_removals(other);
+    }
+
+    fn absorb_attributes(&mut self, other: &'a Targeting, is_wanted: impl Fn(&str) -> bool) {
         let ages = other.write_times.ages.iter().copied().chain(std::iter::repeat(0));
         for ((name, value), age) in other.attributes.iter().zip(ages) {
             let written_s = seconds(other.updated_at).saturating_sub(age.into()).min(self.now_s);
-            if !self.entries.contains_key(name) && !self.has_newer(name, written_s) {
+            if is_wanted(name) && !self.entries.contains_key(name) && !self.has_newer(name, written_s) {
                 self.insert(name, Entry { value, written_s, bytes: json_bytes(name, value) });
             }
         }
+    }
+
+    fn absorb_removals(&mut self, other: &Targeting) {
         for &(hash, removed_s) in &other.write_times.removals {
             self.record_removal(hash, removed_s.min(self.now_s));
         }
@@ -105,7 +134,7 @@ impl<'a> Editor<'a> {
 
     /// Applies the changes that no newer write supersedes. Returns the number of values that did not fit.
     pub fn apply(&mut self, identify: &'a Identify) -> u32 {
-        let written_s = identify.occurred_at.map_or(self.now_s, seconds).min(self.now_s);
+        let written_s = self.written_s(identify);
         let only_adds = identify.identity == Identity::Merged;
         for (name, _) in identify.patch.iter().filter(|(_, value)| value.is_none() && !only_adds) {
             self.remove(name, written_s);
@@ -117,6 +146,41 @@ impl<'a> Editor<'a> {
         // Values that shrink come first, then the other updates, and new attributes get the remaining capacity.
         writes.sort_by_key(|(name, new)| self.entries.get(name).map_or(usize::MAX, |old| new.bytes.saturating_sub(old.bytes)));
         writes.into_iter().map(|(name, entry)| u32::from(!self.insert(name, entry))).sum()
+    }
+
+    /// Like [`Editor::apply`], for a message whose patch has `account.id` and other `account.*` attributes.
+    pub fn apply_group(&mut self, group: &'a Identify) -> u32 {
+        let id = group.patch.iter().find(|(name, _)| *name == ACCOUNT_ID).and_then(|(_, id)| id);
+        let Some(new_id) = id.filter(|id| !self.has_account(id)) else { return self.apply(group) };
+        let written_s = self.written_s(group);
+        if self.has_newer(ACCOUNT_ID, written_s) {
+            return 0;
+        }
+        if self.entries.contains_key(ACCOUNT_ID) {
+            if group.identity == Identity::Merged {
+                return 0;
+            }
+            // This records no removal, so a delayed message for the new account can still add its traits.
+            self.retain(|name, _| !describes_account(name));
+        }
+        // Traits without their ID would stay when the next account is stored.
+        if !self.insert(ACCOUNT_ID, Entry { value: new_id, written_s, bytes: json_bytes(ACCOUNT_ID, new_id) }) {
+            return group.patch.iter().map(|(_, value)| u32::from(value.is_some())).sum();
+        }
+        self.apply(group)
+    }
+
+    fn written_s(&self, identify: &Identify) -> u64 {
+        identify.occurred_at.map_or(self.now_s, seconds).min(self.now_s)
+    }
+
+    /// Returns whether `account.id` is `id`. An import may have stored the ID `"42"` as a number.
+    fn has_account(&self, id: &Value) -> bool {
+        let text = |value: &Value| match value.to_json() {
+            Json::String(text) => text,
+            json => json.to_string(),
+        };
+        self.entries.get(ACCOUNT_ID).is_some_and(|entry| text(entry.value) == text(id))
     }
 
     /// Returns whether the attribute was written after `at_s`, or is missing and was removed after it.
@@ -141,9 +205,13 @@ impl<'a> Editor<'a> {
 
     /// Removes an attribute and those below it, except for values that are newer than `at_s`.
     fn remove(&mut self, name: &str, at_s: u64) {
-        self.entries.retain(|known, entry| entry.written_s > at_s || !is_at_or_below(known, name));
-        self.bytes = self.entries.values().map(|entry| entry.bytes).sum();
+        self.retain(|known, entry| entry.written_s > at_s || !is_at_or_below(known, name));
         self.record_removal(xxh3_64(name.as_bytes()), at_s);
+    }
+
+    fn retain(&mut self, is_kept: impl Fn(&str, &Entry<'a>) -> bool) {
+        self.entries.retain(|name, entry| is_kept(name, entry));
+        self.bytes = self.entries.values().map(|entry| entry.bytes).sum();
     }
 
     fn record_removal(&mut self, hash: u64, at_s: u64) {
@@ -163,6 +231,10 @@ impl<'a> Editor<'a> {
             WriteTimes { ages, removals: removals.into() },
         )
     }
+}
+
+fn describes_account(name: &str) -> bool {
+    name.starts_with("account.")
 }
 
 /// Returns the names whose removal also removes `name`: `a`, `a.b` and `a.b.c` for `a.b.c`.

@@ -92,6 +92,7 @@ impl Command {
             | Command::StartPicker { user }
             | Command::WithdrawPicker { user } => for_user(user),
             Command::Unlist { user, .. } => Class { version: Version::LIST_REMOVALS, ..for_user(user) },
+            Command::Group { user, .. } => Class { version: Version::GROUP_MESSAGES, ..for_user(user) },
 
             Command::Merge { user, step: MergeStep::Take(part) | MergeStep::TakeWithResponses(part, _), .. } => {
                 Class { version: part.version(), ..for_exact_id(user) }
@@ -182,6 +183,7 @@ impl Command {
             self,
             Command::SetAttributes { .. }
                 | Command::Identify { .. }
+                | Command::Group { .. }
                 | Command::List { .. }
                 | Command::Unlist { .. }
                 | Command::Import { .. }
@@ -208,6 +210,7 @@ impl Command {
             Command::Unlist { campaign, .. } => Command::Unlist { user, campaign },
             Command::SetAttributes { patch, .. } => Command::SetAttributes { user, patch },
             Command::Identify { identify, .. } => Command::Identify { user, identify: Identify { identity: Identity::Merged, ..identify } },
+            Command::Group { identify, .. } => Command::Group { user, identify: Identify { identity: Identity::Merged, ..identify } },
             Command::Track { track, .. } => Command::Track { user, track: identified(track) },
             Command::TrackWithValues { track, values, .. } => Command::TrackWithValues { user, track: identified(track), values },
             Command::Import { campaign, change: ImportChange::Mark(Some(at)), .. } => {

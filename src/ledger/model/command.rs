@@ -151,6 +151,11 @@ pub enum Command {
     // Lists.
     /// Removes a user from a campaign's list. Returns [`super::reply::Reply::List`] or `NotYet`.
     Unlist { user: UserId, campaign: EngagementId },
+
+    // Accounts.
+    /// An `Identify` of `account.*` attributes, which replace those of another account. Returns
+    /// [`super::reply::Reply::Attributes`].
+    Group { user: UserId, identify: Identify },
 }
 
 /// A change of a user's imported completion.

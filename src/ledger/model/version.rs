@@ -67,6 +67,14 @@ impl Version {
     /// The first version whose nodes return a campaign's list, and tell which commands would change nothing.
     pub(crate) const BULK_READS: Version = Version::FOURTEENTH;
 
+    /// The first version that decodes the `group` message of an analytics SDK.
+    pub(crate) const GROUP_MESSAGES: Version = Version::FOURTEENTH;
+
+    /// A `group` message stores the user's account, and a merge does not mix the attributes of two accounts.
+    pub(crate) fn stores_accounts(self) -> bool {
+        self >= Version::GROUP_MESSAGES
+    }
+
     /// A late answer is stored for 30 days, also after the delivery's record has expired.
     pub(crate) fn keeps_late_records(self) -> bool {
         self >= Version::LATE_RECORDS

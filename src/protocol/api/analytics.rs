@@ -33,6 +33,8 @@ const ERRORS_MAX: usize = 100;
 const PATCH_MAX_BYTES: usize = 256 * 1024;
 /// Limit on the batch's own traits, counted once per `identify`, so that a small body cannot cause gigabytes of work.
 const INHERITED_MAX_BYTES: usize = 4 * 1024 * 1024;
+/// Limit on a `groupId`.
+const GROUP_ID_MAX_BYTES: usize = 128;
 
 /// An error that affects the whole batch.
 #[derive(Debug, thiserror::Error)]
@@ -127,10 +129,27 @@ impl Traits {
     }
 }
 
+/// The valid ID and traits of a `group` message.
+pub struct Account {
+    id: String,
+    traits: Option<Box<RawValue>>,
+    /// The approximate memory use of the result of [`Account::parse`].
+    pub patch_bytes: usize,
+}
+
+impl Account {
+    /// Returns the changes to the user's `account.*` attributes.
+    #[must_use]
+    pub fn parse(&self) -> AttributePatch {
+        read_account(&self.id, self.traits.as_deref()).expect("the traits were validated with the batch")
+    }
+}
+
 /// The effect of a message.
 pub enum Operation {
     Track(Box<BatchEvent>),
     Identify(Box<Traits>),
+    Group(Box<Account>),
     /// Merges this ID into the item's user.
     Alias(UserId),
 }
@@ -142,6 +161,7 @@ impl Operation {
         match self {
             Operation::Track(_) => "event",
             Operation::Identify(_) => "traits",
+            Operation::Group(_) => "groupId",
             Operation::Alias(_) => "previousId",
         }
     }
@@ -149,7 +169,7 @@ impl Operation {
     /// Returns the ID that the operation merges into the item's user.
     fn merged_id(&self) -> Option<&UserId> {
         match self {
-            Operation::Track(_) => None,
+            Operation::Track(_) | Operation::Group(_) => None,
             Operation::Identify(traits) => traits.merges.as_ref(),
             Operation::Alias(previous) => Some(previous),
         }
@@ -313,6 +333,7 @@ impl<'a> MessageReader<'a> {
         match kind.as_str() {
             "track" => message.track(&self.context.filter),
             "identify" => message.identify(self.context, self.inherit_traits()?),
+            "group" => message.group(),
             "alias" => message.alias(),
             _ => Ok(Effect::Ignored),
         }
@@ -359,6 +380,8 @@ struct Message<'a> {
     anonymous_id: Option<&'a RawValue>,
     #[serde(borrow)]
     previous_id: Option<&'a RawValue>,
+    #[serde(borrow)]
+    group_id: Option<&'a RawValue>,
     #[serde(borrow)]
     message_id: Option<&'a RawValue>,
     #[serde(borrow)]
@@ -432,10 +455,7 @@ impl Message<'_> {
         let (user, is_anonymous) = self.user()?;
         let sources = [inherited, context_traits(self.context)?, self.traits];
         let patch = read_patch(sources)?;
-        let patch_bytes = patch.bytes() + patch.overhead_bytes();
-        if patch_bytes > PATCH_MAX_BYTES {
-            return Err(Invalid::new("traits", "has thousands of values; hint: send only the traits that campaigns need"));
-        }
+        let patch_bytes = checked_bytes(&patch)?;
         // An invalid ID has no data to merge, and must not cost the user the traits.
         let anonymous = user_id("anonymousId", self.anonymous_id.filter(|_| batch.merges_anonymous)).unwrap_or(None);
         let merges = anonymous.filter(|anonymous| *anonymous != user);
@@ -444,6 +464,18 @@ impl Message<'_> {
         }
         let traits = Traits { sources: sources.map(|source| source.map(RawValue::to_owned)), patch_bytes, merges };
         Ok(Effect::Commit { user, is_anonymous, operation: Operation::Identify(Box::new(traits)) })
+    }
+
+    /// Ignores `context.traits`, which describes the user.
+    fn group(&self) -> Result<Effect, Invalid> {
+        let (user, is_anonymous) = self.user()?;
+        let id = id_text("groupId", self.group_id)?.ok_or_else(|| Invalid::new("groupId", "is required"))?;
+        if id.len() > GROUP_ID_MAX_BYTES {
+            return Err(Invalid::new("groupId", format_args!("is longer than {GROUP_ID_MAX_BYTES} bytes")));
+        }
+        let patch_bytes = checked_bytes(&read_account(&id, self.traits)?)?;
+        let account = Account { id, traits: self.traits.map(RawValue::to_owned), patch_bytes };
+        Ok(Effect::Commit { user, is_anonymous, operation: Operation::Group(Box::new(account)) })
     }
 
     fn alias(&self) -> Result<Effect, Invalid> {
@@ -476,6 +508,22 @@ fn read_patch(sources: [Option<&RawValue>; 3]) -> Result<AttributePatch, Invalid
         merge_traits(&mut traits, read_map(field, source)?);
     }
     Ok(AttributePatch::from_traits(&traits))
+}
+
+/// Puts the traits below `account`. The `groupId` replaces a trait named `id`.
+fn read_account(id: &str, traits: Option<&RawValue>) -> Result<AttributePatch, Invalid> {
+    let mut account = read_map("traits", traits)?;
+    account.insert("id".to_owned(), id.into());
+    Ok(AttributePatch::from_traits(&Map::from_iter([("account".to_owned(), Value::Object(account))])))
+}
+
+/// Returns the approximate memory use of a patch, if it is within the limit.
+fn checked_bytes(patch: &AttributePatch) -> Result<usize, Invalid> {
+    let bytes = patch.bytes() + patch.overhead_bytes();
+    if bytes > PATCH_MAX_BYTES {
+        return Err(Invalid::new("traits", "has thousands of values; hint: send only the traits that campaigns need"));
+    }
+    Ok(bytes)
 }
 
 /// Merges `later` into `traits`. Nested objects are merged too, because each of their fields is a separate attribute.
@@ -643,6 +691,11 @@ mod tests {
             (json!({"type": "track", "event": "checkout", "userId": "ann", "properties": large}), "properties"),
             (json!({"type": "identify", "userId": "ann", "context": {"traits": 7}}), "context.traits"),
             (json!({"type": "alias", "userId": "ann"}), "previousId"),
+            (json!({"type": "group", "groupId": "acme"}), "userId"),
+            (json!({"type": "group", "userId": "ann", "groupId": "", "traits": {"id": "acme"}}), "groupId"),
+            (json!({"type": "group", "userId": "ann", "groupId": ["acme"]}), "groupId"),
+            (json!({"type": "group", "userId": "ann", "groupId": "x".repeat(129)}), "groupId"),
+            (json!({"type": "group", "userId": "ann", "groupId": "acme", "traits": large}), "traits"),
         ];
         for (message, field) in cases {
             let batch = parse(&[message, checkout("bob")]);

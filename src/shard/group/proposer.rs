@@ -419,7 +419,8 @@ impl Proposer {
             }
             Command::Track { track: Track { occurred_at: Some(at), .. }, .. }
             | Command::TrackWithValues { track: Track { occurred_at: Some(at), .. }, .. }
-            | Command::Identify { identify: Identify { occurred_at: Some(at), .. }, .. } => *at = at.plus(Millis(self.stamper.ahead_ms())),
+            | Command::Identify { identify: Identify { occurred_at: Some(at), .. }, .. }
+            | Command::Group { identify: Identify { occurred_at: Some(at), .. }, .. } => *at = at.plus(Millis(self.stamper.ahead_ms())),
             _ => {}
         }
         command

@@ -22,6 +22,13 @@ async fn until_status(cluster: &Cluster, text: &str, switched: Value) {
     wait::until(text, || ready(is_reported().then_some(()))).await;
 }
 
+/// Sends an `identify` and a `group` through the first node. Returns how many of them were rejected.
+async fn rejected_count(cluster: &Cluster) -> Value {
+    let identify = json!({"type": "identify", "userId": "ann", "traits": {"role": "owner"}});
+    let batch = json!({"batch": [identify, {"type": "group", "userId": "ann", "groupId": "acme"}]});
+    cluster.member(0).admin().until_available(Method::POST, "/v1/batch", &batch).await.ok(200)["rejected"].clone()
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn status_reports_the_rollback_window() {
@@ -31,10 +38,13 @@ async fn status_reports_the_rollback_window() {
     until_status(&cluster, "formats: switched", json!(true)).await;
     for (index, installation) in installations.iter().enumerate() {
         installation.upgrade(&mut cluster, index).await;
+        // A `group` neither fails its batch nor switches the formats.
+        assert_eq!(rejected_count(&cluster).await, 1);
         until_status(&cluster, "formats: not switched; a rollback to 0.8.0 is possible", json!(false)).await;
     }
     // Saving a campaign switches the formats.
     let campaign = json!({"engagement": {"payload": 1}, "audience": "listed"});
     cluster.member(0).admin().until_available(Method::PUT, "/v1/campaigns/nps", &campaign).await;
     until_status(&cluster, "formats: switched", json!(true)).await;
+    wait::until("a group is stored", || async { (rejected_count(&cluster).await == 0).then_some(()) }).await;
 }

@@ -3,6 +3,7 @@
 pub mod targeting;
 mod write_times;
 mod write_checks;
+mod group_messages;
 mod conditions;
 mod eligibility;
 mod explanations;

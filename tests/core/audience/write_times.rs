@@ -38,7 +38,7 @@ fn identify(harness: &mut Harness, traits: &Value, age_s: i64) -> u32 {
     dropped_count
 }
 
-fn numbered(count: usize) -> Value {
+pub fn numbered(count: usize) -> Value {
     (0..count).map(|index| (format!("key{index:03}"), json!(index))).collect::<Map<_, _>>().into()
 }
 

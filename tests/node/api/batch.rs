@@ -94,7 +94,7 @@ async fn single_message_has_the_type_of_its_path() {
     let traits = format!(r#"{{"anonymousId":"guest","traits":{{"plan":"pro","score":NaN}},"writeKey":"{PUBLISH_KEY}"}}"#);
     assert_eq!(post_without_header(&node, "/v1/identify", &traits).await.ok(200)["accepted"], 1);
     api.post("/v1/alias", &json!({"userId": "ann", "previousId": "guest"})).await.ok(200);
-    for path in ["/v1/page", "/v1/screen", "/v1/group"] {
+    for path in ["/v1/page", "/v1/screen"] {
         assert_eq!(api.post(path, &identify("ann", &json!({"plan": "free"}))).await.ok(200)["ignored"], 1);
     }
     assert_eq!(attributes(&node, "ann").await, json!({"plan": "pro"}));
@@ -121,6 +121,34 @@ async fn identify_inherits_the_traits_of_its_batch() {
         assert_eq!(api.post("/v1/batch", &json!({"batch": [message], "context": context})).await.ok(200)["accepted"], 1);
     }
     assert_eq!(attributes(common(), &user).await, json!({"a": "own", "b": "context", "c": "batch"}));
+}
+
+#[tokio::test]
+async fn group_stores_one_account() {
+    let api = Api::publisher(common());
+    let user = fresh("user");
+    let group = |id: Value, traits: Value| json!({"type": "group", "userId": user, "groupId": id, "traits": traits});
+    let first = group(json!(42), json!({"id": "other", "plan": "pro", "address": {"city": "Oslo"}}));
+    let context = json!({"traits": {"email": "ann@example.com"}});
+    let messages = [identify(&user, &json!({"role": "owner"})), with(first, "context", context), group(json!("42"), Value::Null)];
+    assert_eq!(send(common(), &messages).await.ok(200)["accepted"], 3);
+    let expected = json!({"role": "owner", "account.id": "42", "account.plan": "pro", "account.address.city": "Oslo"});
+    assert_eq!(attributes(common(), &user).await, expected);
+
+    let single = json!({"userId": user, "groupId": "acme", "traits": {"id": null, "seats": 3}});
+    assert_eq!(api.post("/v1/group", &single).await.ok(200)["accepted"], 1);
+    send(common(), &[with(group(json!(42), json!({"plan": "pro"})), "timestamp", ago(600))]).await.ok(200);
+    assert_eq!(attributes(common(), &user).await, json!({"role": "owner", "account.id": "acme", "account.seats": 3}));
+}
+
+#[tokio::test]
+async fn group_reaches_a_connected_user() {
+    let node = dedicated(&[]);
+    let audience = json!({"match": {"account.plan": "pro"}});
+    put_campaign(&Api::publisher(&node), "news", &json!({"engagement": {"payload": 1}, "audience": audience})).await;
+    let mut device = Device::connect_idle(&node, "guest", "d1").await;
+    send(&node, &[json!({"type": "group", "anonymousId": "guest", "groupId": "acme", "traits": {"plan": "pro"}})]).await.ok(200);
+    assert_eq!(device.expect("offer").await["id"], "news");
 }
 
 /// Starts a batch without a key, and sends all but the last byte of its body.
@@ -281,7 +309,7 @@ async fn invalid_items_do_not_affect_the_others() {
         json!({"type": "alias", "userId": "visitor-7", "previousId": "private-ann"}),
         identify("private-ann", &json!({"plan": "pro", "address": {"city": "Oslo"}})),
         identify("private-ann", &json!({"plan": "team", "notes": "x".repeat(40_000)})),
-        json!({"type": "group", "userId": "private-ann", "groupId": "acme"}),
+        json!({"type": "screen", "userId": "private-ann", "name": "Home"}),
     ];
     let result = send(&node, &messages).await.ok(200);
     assert_eq!(json!([result["accepted"], result["ignored"], result["rejected"]]), json!([4, 1, 3]), "{result}");
