@@ -49,15 +49,30 @@ impl Mirror {
 
     /// Like [`Mirror::pull`], and checks that the copy then equals the exports.
     pub async fn assert_follows(&mut self, api: &Api, surveys: &[&Survey]) -> usize {
-        let mut exported = Vec::new();
-        for survey in surveys {
-            exported.extend(survey.responses().await.into_iter().map(|response| json!([survey.id, response])));
+        let mut exported = export(surveys).await;
+        let mut count = 0;
+        // Some changes follow their request, such as a merge's mark of a duplicate.
+        loop {
+            count += self.pull(api).await;
+            let latest = export(surveys).await;
+            if latest == exported {
+                break;
+            }
+            exported = latest;
         }
-        let count = self.pull(api).await;
         let mut copied: Vec<Value> = self.rows.values().cloned().collect();
         copied.sort_by_key(Value::to_string);
-        exported.sort_by_key(Value::to_string);
         assert_eq!(copied, exported);
         count
     }
+}
+
+/// Returns the campaign and the response of each exported row, sorted.
+async fn export(surveys: &[&Survey]) -> Vec<Value> {
+    let mut exported = Vec::new();
+    for survey in surveys {
+        exported.extend(survey.responses().await.into_iter().map(|response| json!([survey.id, response])));
+    }
+    exported.sort_by_key(Value::to_string);
+    exported
 }

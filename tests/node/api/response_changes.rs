@@ -123,11 +123,11 @@ async fn restore_expires_cursors_and_the_guide_reloads() {
     assert_eq!(sync(&node, folder.path()), restored);
 }
 
-/// Responds to the next webhook request, and returns its message.
+/// Responds to the next webhook request, and returns its message. A rejected one is not retried while the test runs.
 async fn receive(receiver: &TcpListener, status: u16) -> Value {
     let (socket, _) = wait::within("a webhook request", receiver.accept()).await.expect("a connection");
     let mut received = Received::read(socket).await;
-    received.respond(status).await;
+    received.respond_with(status, "retry-after: 3000\r\n", &[]).await;
     serde_json::from_slice(&received.body).expect("valid JSON")
 }
 
