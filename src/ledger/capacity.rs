@@ -37,6 +37,7 @@
 //! | Named readers and webhooks | 64 | Only deleting them, so no position is lost |
 //! | Notes: small values that other modules store, such as webhook definitions | 64 | Deleting them |
 //! | Ended console sessions, in one note | 256 people | A later sign-out, after 30 days |
+//! | Takeovers, for the feed of changed responses | 10,000 | Newer takeovers |
 //! | Audit entries | 10,000 | Newer entries |
 
 use serde::{Deserialize, Serialize};

@@ -16,6 +16,7 @@ use super::model::reply::Applied;
 use super::model::view::Counts;
 use super::model::{Command, Effect, LedgerTime, Reply, Settings, UserId, WindowId};
 use super::outcomes::log::{OutcomeLog, Spillable};
+use super::responses::takeovers::Takeovers;
 use super::responses::{ResponseChange, StorageEffects};
 use super::storage::due_index::DueIndex;
 use super::storage::notes::Notes;
@@ -40,6 +41,7 @@ pub struct Ledger {
     pub(super) audit: AuditLog,
     /// The number of changes emitted for the response store.
     pub(super) response_sequence: u64,
+    pub(super) takeovers: Takeovers,
     /// The storage effects of the last command.
     pub(super) storage_effects: StorageEffects,
     /// Derived cache that deduplicates engagement contents.

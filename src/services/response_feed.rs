@@ -63,7 +63,7 @@ pub(crate) enum ChangesError {
     #[error(transparent)]
     Read(#[from] ReadError),
     #[error(
-        "this cursor is too old, or is from before a restore or from another cluster; hint: delete your copy, and start again without `after`"
+        "this cursor is too old, or is from before a restore or a rollback, or from another cluster; hint: delete your copy, and start again without `after`"
     )]
     Expired,
 }
@@ -102,7 +102,7 @@ pub(crate) async fn page(read: &dyn Read, after: Option<ChangeCursor>, limit: us
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ledger::responses::feed::Position;
+    use crate::ledger::responses::feed::{HistoryMark, Position};
 
     #[test]
     fn cursor_is_valid_for_30_days_in_its_cluster() {
@@ -115,7 +115,7 @@ mod tests {
 
     #[test]
     fn only_a_whole_cursor_is_parsed() {
-        let shard = ShardCursor { history_id: 7, deletions: Position::after(300), puts: Position::START };
+        let shard = ShardCursor { history: HistoryMark { sequence: 300, id: 7 }, deletions: Position::after(300), puts: Position::START };
         let cursor = ChangeCursor { issued_at: LedgerTime(1_000), next_shard: 1, shards: vec![Some(shard), None] };
         let text = cursor.to_string();
         assert_eq!(ChangeCursor::parse(&text), Some(cursor.clone()));

@@ -214,7 +214,7 @@ impl Drop for Member {
     }
 }
 
-fn copy_folder(from: &Path, to: &Path) {
+pub fn copy_folder(from: &Path, to: &Path) {
     let copied = Command::new("cp").arg("-a").args([from, to]).status().expect("run cp");
     assert!(copied.success(), "{} can't be copied to {}", from.display(), to.display());
 }

@@ -98,7 +98,7 @@ impl From<ChangesError> for Problem {
     responses(
         (status = 200, description = "The next changes, as lines, or as one object if `Accept` prefers JSON.", content((ChangeLine = "application/x-ndjson"), (ResponseChangePage = "application/json")),
             headers(("Engage-Cursor" = String, description = "The cursor to resume from."), ("Engage-More" = String, description = "`true` if more changes are available immediately."))),
-        (status = 410, description = "`cursor_expired`: the cursor is too old, or is from before a restore. Delete your copy, and start again without `after`."),
+        (status = 410, description = "`cursor_expired`: the cursor is too old, or is from before a restore or a rollback of all disks. Delete your copy, and start again without `after`."),
     ),
 )]
 pub(crate) async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {

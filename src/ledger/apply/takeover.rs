@@ -60,6 +60,11 @@ impl Ledger {
         let hash_key = if is_new_key { known.hash_key } else { own.hash_key };
         let omits_repeated_offers = known.omits_repeated_offers && known.version.may_omit_repeated_offers();
         self.settings = Settings { version, hash_key, omits_repeated_offers, ..known };
+        if version.tracks_response_changes() {
+            // Each proposal has a new key, although the ledger keeps only the first.
+            let id = known.hash_key.short_hash(&[&self.now.0.to_be_bytes()]);
+            self.takeovers.record(id, self.response_sequence);
+        }
         if version.keeps_past_outcomes_hidden() && version_before.hides_past_outcomes() {
             self.outcomes.history_since = self.now;
         }

@@ -78,6 +78,12 @@ impl HashKey {
         let digest = mac.finalize().into_bytes();
         std::array::from_fn(|index| digest[index])
     }
+
+    /// Like [`HashKey::hash`], for an ID that only has to differ from a few others.
+    pub(crate) fn short_hash(self, parts: &[&[u8]]) -> u32 {
+        let hash = self.hash(parts);
+        u32::from_be_bytes(std::array::from_fn(|index| hash[index]))
+    }
 }
 
 impl std::fmt::Debug for HashKey {

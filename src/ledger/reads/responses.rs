@@ -5,6 +5,7 @@ use crate::ledger::features::moves::take_moves_to;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::limits::HashKey;
 use crate::ledger::model::{EngagementId, UserId};
+use crate::ledger::responses::feed::HistoryMark;
 use crate::ledger::responses::{PendingDuplicate, ResponseKey};
 
 /// Maximum number of pending duplicates that one read returns.
@@ -22,14 +23,24 @@ impl Ledger {
         self.settings.version.tracks_response_changes().then_some(self.settings.hash_key)
     }
 
-    /// Distinguishes this shard from that of another cluster, and from every restored copy of itself. A restore keeps
-    /// the hash key, but moves the number at which the outcomes start.
-    #[must_use]
-    pub fn history_id(&self) -> u32 {
+    /// Identifies the changes to responses up to now.
+    pub(crate) fn history_mark(&self) -> HistoryMark {
+        self.history_mark_at(self.response_sequence)
+    }
+
+    /// Returns whether this ledger has made the changes that a mark identifies. It has not if the mark is from another
+    /// cluster, from before a restore, or from after the copies to which the cluster was rolled back.
+    pub(crate) fn has_history(&self, mark: HistoryMark) -> bool {
+        mark.sequence <= self.response_sequence && mark == self.history_mark_at(mark.sequence)
+    }
+
+    fn history_mark_at(&self, sequence: u64) -> HistoryMark {
+        // A restore keeps the hash key and the takeovers, but moves the number at which the outcomes start.
         let start = self.outcomes.last().wrapping_sub(self.outcomes.appended_count());
+        let takeover = self.takeovers.id_before(sequence).unwrap_or_default();
         // No ID and no response's key starts with this byte.
-        let hash = self.settings.hash_key.hash(&[&[0xff], &start.to_be_bytes()]);
-        u32::from_be_bytes(std::array::from_fn(|index| hash[index]))
+        let id = self.settings.hash_key.short_hash(&[&[0xff], &start.to_be_bytes(), &takeover.to_be_bytes()]);
+        HistoryMark { sequence, id }
     }
 
     /// Returns the ID of the stored campaign with this number.

@@ -60,11 +60,18 @@ impl Position {
     }
 }
 
+/// Identifies a shard's changes up to a number. Another history has another `id` for the same number.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HistoryMark {
+    pub sequence: u64,
+    pub id: u32,
+}
+
 /// A reader's progress in one shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShardCursor {
-    /// See [`crate::ledger::Ledger::history_id`].
-    pub history_id: u32,
+    /// Covers every change that has affected the reader's pages.
+    pub history: HistoryMark,
     pub deletions: Position,
     pub puts: Position,
 }

@@ -8,6 +8,7 @@
 //! - [`revocation`] describes an erasure, a deletion or a sign-out, so that a restore can repeat it.
 //! - [`import`] derives responses from outcomes, for the upgrade to rule version 7.
 //! - [`query`] defines the reads of a shard's store, and [`feed`] the feed of its changes.
+//! - `takeovers` lets that feed reject a cursor from another history of the shard.
 //! - [`questions`] reads a payload's questions, and [`layouts`] keeps them across edits.
 //! - `answer_set` combines the answers that a device sends with the stored ones.
 //! - [`pairing`] and [`question_map`] relate the answers of all revisions, [`filter`] selects responses, and [`summary`]
@@ -20,6 +21,7 @@ pub mod revocation;
 pub(crate) mod import;
 pub(crate) mod query;
 pub mod feed;
+pub(crate) mod takeovers;
 pub mod questions;
 pub mod layouts;
 pub(crate) mod pairing;

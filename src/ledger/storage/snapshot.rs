@@ -31,6 +31,7 @@ use crate::ledger::outcomes::log::{OutcomeLog, OutcomeLogMeta};
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::outcomes::readers::Readers;
 use crate::ledger::outcomes::segment::Segment;
+use crate::ledger::responses::takeovers::Takeovers;
 use crate::ledger::user::User;
 use crate::ledger::user::state::late_records::LateRecords;
 
@@ -59,6 +60,7 @@ pub struct View {
     erased_sign_outs: ErasedSignOuts,
     audit: AuditLog,
     response_sequence: u64,
+    takeovers: Takeovers,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -86,6 +88,7 @@ impl View {
             erased_sign_outs: ledger.erased_sign_outs.clone(),
             audit: ledger.audit.clone(),
             response_sequence: ledger.response_sequence,
+            takeovers: ledger.takeovers.clone(),
         }
     }
 
@@ -144,6 +147,7 @@ impl View {
                 team: Arc::clone(&self.campaigns.team),
                 imported: self.campaigns.imported.clone(),
                 applied_files: Arc::clone(&self.history.files),
+                takeovers: self.takeovers.clone(),
             }));
         }
         let head = std::iter::once(head);
@@ -205,6 +209,8 @@ struct HeadExtension {
     imported: BTreeMap<u64, i64>,
     #[serde(default)]
     applied_files: Arc<AppliedFiles>,
+    #[serde(default)]
+    takeovers: Takeovers,
 }
 impl_extensible!(
     HeadExtension,
@@ -228,7 +234,7 @@ impl HeadExtension {
     }
 
     fn fits_13_fields(&self) -> bool {
-        self.applied_files.is_empty()
+        self.applied_files.is_empty() && self.takeovers.is_empty()
     }
 }
 
@@ -492,6 +498,7 @@ impl Restore {
                 team: self.ledger.campaigns.team,
                 imported: self.ledger.campaigns.imported,
                 applied_files: self.ledger.history.files,
+                takeovers: self.ledger.takeovers,
             } = extension;
         }
         self.has_head = true;

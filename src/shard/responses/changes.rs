@@ -74,8 +74,7 @@ impl ResponseStore {
     /// Returns up to `limit` changes. Without a cursor, it starts with every stored response. Returns `None` if the
     /// cursor has expired.
     pub(super) fn changes(&self, after: Option<ShardCursor>, limit: usize) -> io::Result<Option<ChangePage>> {
-        let history_id = self.ledger.read(Ledger::history_id);
-        if after.is_some_and(|after| after.history_id != history_id) {
+        if after.is_some_and(|after| !self.ledger.read(|ledger| ledger.has_history(after.history))) {
             return Ok(None);
         }
         let deletions = self.deletions(after.map(|after| after.deletions), limit)?;
@@ -83,11 +82,12 @@ impl ResponseStore {
             return Ok(None);
         }
         let mut changes: Vec<FeedChange> = deletions.keys.into_iter().map(|key| FeedChange::Delete { key }).collect();
-        let next = ShardCursor { history_id, deletions: deletions.next, puts: after.map_or(Position::START, |after| after.puts) };
-        if deletions.has_more {
-            return Ok(Some(ChangePage { changes, next, has_more: true }));
-        }
-        let puts = self.puts(next.puts, deletions.next.sequence, limit - changes.len())?;
+        let puts_after = after.map_or(Position::START, |after| after.puts);
+        let puts = if deletions.has_more {
+            Puts { responses: Vec::new(), next: puts_after, has_more: true }
+        } else {
+            self.puts(puts_after, deletions.next.sequence, limit - changes.len())?
+        };
         self.ledger.read(|ledger| {
             for (key, response) in puts.responses {
                 // The records of a removed campaign wait for their own removal.
@@ -95,7 +95,10 @@ impl ResponseStore {
                 changes.push(FeedChange::Put { key, campaign, response: Box::new(response) });
             }
         });
-        Ok(Some(ChangePage { changes, next: ShardCursor { puts: puts.next, ..next }, has_more: puts.has_more }))
+        // Read last, because the page omits the responses that have changed during the scan.
+        let history = self.ledger.read(Ledger::history_mark);
+        let next = ShardCursor { history, deletions: deletions.next, puts: puts.next };
+        Ok(Some(ChangePage { changes, next, has_more: puts.has_more }))
     }
 
     /// Returns up to `limit` deletions. Without a position, it returns none, and the position after the newest.

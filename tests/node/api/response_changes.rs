@@ -8,6 +8,7 @@ use tokio::net::TcpListener;
 
 use crate::nodes::{dedicated, settings};
 use crate::support::api::Api;
+use crate::support::member::copy_folder;
 use crate::support::mirror::{CHANGES, Mirror};
 use crate::support::node::{ADMIN_KEY, Node, READ_KEY};
 use crate::support::received::Received;
@@ -121,6 +122,32 @@ async fn restore_expires_cursors_and_the_guide_reloads() {
     let restored = survey.responses().await;
     assert_eq!(restored.len(), 1);
     assert_eq!(sync(&node, folder.path()), restored);
+}
+
+#[tokio::test]
+async fn rollback_of_the_disk_expires_only_the_newer_cursors() {
+    let folder = tempfile::tempdir().expect("a temporary directory");
+    let copy = folder.path().join("copy");
+    let mut node = Node::start(settings());
+    let survey = Survey::start(node.address_of(), "nps").await;
+    complete(&survey, &["ann"]).await;
+    let (mut older, mut newer) = (Mirror::default(), Mirror::default());
+    older.pull(&Api::reader(&node)).await;
+    node.kill();
+    copy_folder(&node.data_dir(), &copy);
+    node.start_again();
+    complete(&survey, &["bob"]).await;
+    newer.pull(&Api::reader(&node)).await;
+
+    node.kill();
+    std::fs::remove_dir_all(node.data_dir()).expect("remove the data");
+    copy_folder(&copy, &node.data_dir());
+    node.start_again();
+    // The user's shard then has as many changes as before the rollback.
+    survey.respond(&survey.user("bob"), 2, &json!({"nps": 1})).await;
+    let api = Api::reader(&node);
+    api.until_available(Method::GET, &newer.next_path(), &Value::Null).await.problem(410, "cursor_expired");
+    assert_eq!(older.assert_follows(&api, &[&survey]).await, 1);
 }
 
 /// Responds to the next webhook request, and returns its message. A rejected one is not retried while the test runs.

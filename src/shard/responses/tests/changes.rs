@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Replica, survey, user};
-use crate::ledger::model::limits::Settings;
+use crate::ledger::model::limits::{HashKey, Settings};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 use crate::ledger::responses::feed::{CURSOR_LIFETIME, FeedChange, FeedKey, ShardCursor};
@@ -69,6 +69,12 @@ impl Replica {
 
     fn erase(&mut self, name: &str) {
         self.apply(Command::Forget { user: user(name) });
+    }
+
+    /// Applies a takeover. `key` stands for the random key of its proposal.
+    fn take_over(&mut self, key: u8) {
+        let settings = self.cell.read(|ledger| ledger.settings().clone());
+        self.apply(Command::take_over(Settings { hash_key: HashKey([key; 16]), ..settings }));
     }
 
     fn replay(&mut self, commands: &[Command]) {
@@ -194,6 +200,32 @@ fn restored_store_lists_the_responses_that_were_newer_than_its_snapshot() {
     restored.cell.replace(DetachedState::Ledger(Box::new(snapshot))).unwrap();
     assert_eq!(Mirror::default().pull(&restored), Some(2));
     assert_eq!(restored.tombstone_count(), 0, "the deletion's number will be used again");
+}
+
+#[test]
+fn cursor_survives_takeovers_but_not_a_rollback() {
+    let mut original = Replica::with_survey(None);
+    // The ledger keeps this key.
+    original.take_over(1);
+    original.answer("ann", "1");
+    let before_copy = Mirror::of(&original);
+    let mut copy = Replica::open(Ledger::default(), None).unwrap();
+    copy.replay(&original.log);
+
+    original.take_over(2);
+    let unchanged_since_copy = Mirror::of(&original);
+    original.answer("bob", "1");
+    let mut after_copy = Mirror::of(&original);
+    copy.take_over(3);
+    for name in ["cat", "dan", "eve"] {
+        assert_eq!(after_copy.clone().pull(&copy), None);
+        for (replica, key) in [(&mut original, 4), (&mut copy, 5)] {
+            replica.answer(name, "1");
+            replica.take_over(key);
+        }
+    }
+    assert_eq!([before_copy, unchanged_since_copy].map(|mut mirror| mirror.pull(&copy)), [Some(3), Some(3)]);
+    assert_eq!(after_copy.pull(&original), Some(3));
 }
 
 #[test]
