@@ -215,7 +215,8 @@ pub(crate) async fn get(api: web::Data<Api>, hooks: web::Data<Hooks>, request: H
 /// instead. An editor must set `format` and use a URL of that service.
 ///
 /// With `response_deleted` in `outcomes`, it also receives messages of the type `deletions`, which have the `delete`
-/// lines of `GET /v1/responses/changes`. Its outcomes then have the `key` of their response.
+/// lines of `GET /v1/responses/changes`, each with its time `at`. Its outcomes then have the `key` of their response. A
+/// message of the type `reset` reports that responses may be gone without a deletion, as after a restore.
 #[utoipa::path(
     put, path = "/v1/webhooks/{name}", tag = "webhooks", operation_id = "putWebhook",
     params(schemas::WebhookPath),

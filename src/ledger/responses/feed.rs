@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Response;
 use crate::ledger::model::limits::HashKey;
-use crate::ledger::model::{EngagementId, Millis, UserId, WindowId};
+use crate::ledger::model::{EngagementId, LedgerTime, Millis, UserId, WindowId};
 
 /// How long a cursor is valid after it was issued.
 pub const CURSOR_LIFETIME: Millis = Millis(30 * 24 * 3_600_000);
@@ -101,10 +101,19 @@ pub struct ChangePage {
     pub has_more: bool,
 }
 
+/// The deletion of a response. A key that is stored again can have several.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tombstone {
+    pub key: FeedKey,
+    /// The number of the change.
+    pub sequence: u64,
+    pub at: LedgerTime,
+}
+
 /// The next deletions of one shard. The page may be empty even if `has_more` is set.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeletionPage {
-    pub keys: Vec<FeedKey>,
+    pub tombstones: Vec<Tombstone>,
     pub next: Position,
     pub has_more: bool,
     /// Whether the shard may lack some deletions after the requested position.

@@ -1,7 +1,7 @@
 //! Reads the deleted responses for a webhook that subscribes to them.
 //!
 //! A deletion has only the response's key in the feed of changes. Such a webhook therefore gets that key with each
-//! outcome that has the response's answers.
+//! outcome that has the response's answers. The shard's clock dates both, which lets a receiver order them.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use tracing::warn;
 use crate::interfaces::{Read, ReadError};
 use crate::ledger::model::ids::{NoteName, ShardId};
 use crate::ledger::outcomes::outcome::Outcome;
-use crate::ledger::responses::feed::{AnsweredDelivery, DeletionPage, FeedKey, Position};
+use crate::ledger::responses::feed::{AnsweredDelivery, DeletionPage, FeedKey, Position, Tombstone};
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
 use crate::protocol::api::cursor::Cursor;
 
@@ -20,8 +20,10 @@ pub(crate) const RESPONSE_DELETED: &str = "response_deleted";
 
 /// Deleted responses, and each shard's position after them.
 pub(super) struct Deletions {
-    pub keys: Vec<FeedKey>,
+    pub tombstones: Vec<Tombstone>,
     pub positions: Vec<Position>,
+    /// Whether some earlier deletions may be missing.
+    pub has_gap: bool,
 }
 
 /// Returns each shard's position after its newest deletion.
@@ -32,20 +34,22 @@ pub(super) async fn newest(read: &dyn Read) -> Result<Vec<Position>, ReadError> 
 
 /// Returns up to `limit` deletions after `positions`.
 pub(super) async fn after(read: &dyn Read, name: &NoteName, mut positions: Vec<Position>, limit: usize) -> Result<Deletions, ReadError> {
-    let mut keys = Vec::new();
+    let mut tombstones = Vec::new();
+    let mut has_gap = false;
     for shard in 0..read.shard_count() {
         let position = positions.get_mut(usize::from(shard)).ok_or(ReadError)?;
-        let page = read_shard(read, ShardId(shard), Some(*position), limit - keys.len()).await?;
+        let page = read_shard(read, ShardId(shard), Some(*position), limit - tombstones.len()).await?;
         if page.has_gap {
             warn!(hook = name.as_str(), shard, "webhook may have missed deletions that are no longer retained");
+            has_gap = true;
         }
         *position = page.next;
-        keys.extend(page.keys);
-        if keys.len() >= limit {
+        tombstones.extend(page.tombstones);
+        if tombstones.len() >= limit {
             break;
         }
     }
-    Ok(Deletions { keys, positions })
+    Ok(Deletions { tombstones, positions, has_gap })
 }
 
 async fn read_shard(read: &dyn Read, shard: ShardId, after: Option<Position>, limit: usize) -> Result<DeletionPage, ReadError> {

@@ -75,6 +75,9 @@ pub struct Hook {
     /// Each shard's position after the last delivered deletion. `None` unless the webhook subscribes to deletions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletions_after: Option<Vec<Position>>,
+    /// Whether the webhook subscribes to deletions, and has yet to report a restore.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_reset_due: bool,
 }
 
 /// The chat messages that were rejected and skipped.
@@ -162,6 +165,7 @@ impl Hook {
             partial_after: None,
             partial_cursor: None,
             deletions_after: None,
+            is_reset_due: false,
         }
     }
 
@@ -179,6 +183,7 @@ impl Hook {
             self.deletions_after.get_or_insert_with(|| newest_deletions.to_vec());
         } else {
             self.deletions_after = None;
+            self.is_reset_due = false;
         }
         self.campaigns.clone_from(campaigns);
         (self.failure, self.is_ended) = (None, false);

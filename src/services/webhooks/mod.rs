@@ -215,6 +215,7 @@ pub(crate) fn restored_note(name: &NoteName, text: &Payload, moved_by: &[u64]) -
     };
     hook.cursor = shift(&hook.cursor)?;
     hook.partial_cursor = hook.partial_cursor.as_deref().and_then(shift);
+    hook.is_reset_due = hook.deletions_after.is_some();
     Some(text_of(&hook))
 }
 

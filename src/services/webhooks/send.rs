@@ -25,8 +25,9 @@ use super::post::Received;
 use super::{Failure, Hook, Hooks, POLL_INTERVAL, Rejections, UNDECRYPTABLE_SECRET, reader_of};
 use crate::interfaces::{Read, ReadError};
 use crate::ledger::model::ids::NoteName;
+use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::outcome::Outcome;
-use crate::ledger::responses::feed::{FeedKey, Position};
+use crate::ledger::responses::feed::{Position, Tombstone};
 use crate::ledger::storage::notes::NoteReply;
 use crate::protocol::api::cursor::Cursor;
 use crate::services::outcome_feed::pages::{Feed, FeedError, Page, READ_DELAY};
@@ -147,7 +148,7 @@ struct Batch {
     start: Cursor,
     /// The position after the last outcome.
     end: Cursor,
-    /// Each shard's position after the batch, if it has deletions.
+    /// Each shard's position after the batch, if it has deletions or is a reset.
     deletions_after: Option<Vec<Position>>,
 }
 
@@ -157,26 +158,50 @@ impl Sender {
         if clock::monotonic() < self.deletions_due_at {
             return true;
         }
-        let Some(positions) = self.hook.deletions_after.clone() else { return true };
+        let Some(start) = self.hook.deletions_after.clone() else { return true };
         self.deletions_due_at = clock::monotonic() + DELETIONS_INTERVAL;
-        let read = deletions::after(self.hooks.parts.read.as_ref(), &self.name, positions, self.hook.batch.into()).await;
+        let read = deletions::after(self.hooks.parts.read.as_ref(), &self.name, start.clone(), self.hook.batch.into()).await;
         // A failed read is retried at the next poll.
-        let Ok(Deletions { keys, positions }) = read else { return true };
-        if keys.is_empty() {
+        let Ok(Deletions { tombstones, positions, has_gap }) = read else { return true };
+        if has_gap || self.hook.is_reset_due {
+            // The stored position must not pass a deletion that is not delivered yet.
+            let reset = self.reset_batch(if tombstones.is_empty() { positions.clone() } else { start });
+            if !self.deliver(reset).await {
+                return false;
+            }
+        }
+        let Some(last) = tombstones.last() else {
             self.hook.deletions_after = Some(positions);
             return true;
-        }
+        };
         self.deletions_due_at = clock::monotonic();
-        let batch = self.deletion_batch(&keys, positions);
+        let batch = self.deletion_batch(&tombstones, last.at, positions);
         self.deliver(batch).await
     }
 
-    fn deletion_batch(&self, keys: &[FeedKey], positions: Vec<Position>) -> Batch {
-        let lines: Vec<String> = keys.iter().map(|key| format!(r#"{{"change":"delete","key":"{key}"}}"#)).collect();
+    /// Builds the message which reports that responses may be gone without a deletion.
+    fn reset_batch(&self, positions: Vec<Position>) -> Batch {
+        // Every restore moves the cursor, and every gap is at other positions.
+        let content = format!("\nreset {} {positions:?}", self.hook.cursor);
+        self.batch_without_outcomes(&content, body("reset", clock::cluster_ms(), &[]), 0, positions)
+    }
+
+    fn deletion_batch(&self, tombstones: &[Tombstone], last_at: LedgerTime, positions: Vec<Position>) -> Batch {
+        let mut names = String::new();
+        let mut lines = Vec::with_capacity(tombstones.len());
+        for Tombstone { key, sequence, at } in tombstones {
+            // A restore reuses numbers, and two changes can have the same time.
+            write!(names, "\n{key}-{sequence}-{}", at.0).expect("writing to a string cannot fail");
+            lines.push(format!(r#"{{"change":"delete","key":"{key}","at":{}}}"#, at.0));
+        }
+        self.batch_without_outcomes(&names, body("deletions", last_at.0, &lines), lines.len(), positions)
+    }
+
+    fn batch_without_outcomes(&self, content: &str, body: String, line_count: usize, positions: Vec<Position>) -> Batch {
         Batch {
-            id: self.message_id(&lines.concat()),
-            body: body("deletions", clock::cluster_ms(), &lines),
-            outcome_count: lines.len(),
+            id: self.message_id(content),
+            body,
+            outcome_count: line_count,
             unfinished: Vec::new(),
             start: self.feed.cursor(),
             end: self.feed.cursor(),
@@ -407,6 +432,7 @@ impl Sender {
         (self.hook.cursor, self.hook.failure) = (batch.end.to_string(), None);
         if batch.deletions_after.is_some() {
             self.hook.deletions_after.clone_from(&batch.deletions_after);
+            self.hook.is_reset_due = false;
         }
         if let Some(partials) = &mut self.partials {
             partials.mark_posted(&batch.unfinished);

@@ -13,7 +13,7 @@ use super::store::{Totals, decode, response_sequence};
 use super::table::Table;
 use super::tombstones::{FeedState, TOMBSTONES, UNKNOWN};
 use crate::ledger::Ledger;
-use crate::ledger::responses::feed::{AnsweredDelivery, ChangePage, DeletionPage, FeedChange, FeedKey, Position, ShardCursor};
+use crate::ledger::responses::feed::{AnsweredDelivery, ChangePage, DeletionPage, FeedChange, FeedKey, Position, ShardCursor, Tombstone};
 use crate::ledger::responses::{Response, ResponseKey, ResponseRecord};
 
 /// The prefix of every key in the index.
@@ -81,7 +81,7 @@ impl ResponseStore {
         if deletions.has_gap {
             return Ok(None);
         }
-        let mut changes: Vec<FeedChange> = deletions.keys.into_iter().map(|key| FeedChange::Delete { key }).collect();
+        let mut changes: Vec<FeedChange> = deletions.tombstones.iter().map(|tombstone| FeedChange::Delete { key: tombstone.key }).collect();
         let puts_after = after.map_or(Position::START, |after| after.puts);
         let puts = if deletions.has_more {
             Puts { responses: Vec::new(), next: puts_after, has_more: true }
@@ -120,14 +120,14 @@ impl ResponseStore {
         let unfinished_drop = totals.feed.dropped.values().map(|stamp| stamp.sequence).filter(|dropped| !after.has_passed(*dropped)).min();
         drop(totals);
 
-        let mut page = DeletionPage { keys: Vec::new(), next: after, has_more: unfinished_drop.is_some(), has_gap: false };
+        let mut page = DeletionPage { tombstones: Vec::new(), next: after, has_more: unfinished_drop.is_some(), has_gap: false };
         for entry in self.entries(TOMBSTONES, after, unfinished_drop.map_or(last, |dropped| dropped - 1)) {
-            let (entry, _) = entry?;
-            if page.keys.len() == limit.min(ENTRIES_MAX) {
+            let (entry, value) = entry?;
+            if page.tombstones.len() == limit.min(ENTRIES_MAX) {
                 page.has_more = true;
                 break;
             }
-            page.keys.push(entry.key);
+            page.tombstones.push(Tombstone { key: entry.key, sequence: entry.sequence, at: decode(&value)? });
             page.next = entry.position();
         }
         if !page.has_more {

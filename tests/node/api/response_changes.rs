@@ -35,6 +35,14 @@ print(json.dumps(sorted((json.loads(text) for text, in rows), key=lambda respons
     serde_json::from_slice(&output.stdout).expect("JSON on stdout")
 }
 
+fn restore(node: &mut Node, backup: &str) {
+    node.kill();
+    let data_dir = node.data_dir();
+    let environment = [("ENGAGE_CLUSTER__SHARDS", "4"), ("ENGAGE_NODE__DATA_DIR", data_dir.to_str().expect("a UTF-8 path"))];
+    run(&["restore", backup, "--set-aside"], &environment).succeeds();
+    node.start_again();
+}
+
 #[tokio::test]
 async fn copy_follows_answers_deletions_merges_and_a_restart() {
     let mut node = Node::start(settings());
@@ -113,11 +121,7 @@ async fn restore_expires_cursors_and_the_guide_reloads() {
     complete(&survey, &["cat"]).await;
     assert_eq!(sync(&node, folder.path()), survey.responses().await);
 
-    node.kill();
-    let data_dir = node.data_dir();
-    let environment = [("ENGAGE_CLUSTER__SHARDS", "4"), ("ENGAGE_NODE__DATA_DIR", data_dir.to_str().expect("a UTF-8 path"))];
-    run(&["restore", backup, "--set-aside"], &environment).succeeds();
-    node.start_again();
+    restore(&mut node, backup);
     Api::reader(&node).get(&mirror.next_path()).await.problem(410, "cursor_expired");
     let restored = survey.responses().await;
     assert_eq!(restored.len(), 1);
@@ -150,10 +154,14 @@ async fn rollback_of_the_disk_expires_only_the_newer_cursors() {
     assert_eq!(older.assert_follows(&api, &[&survey]).await, 1);
 }
 
+async fn accept(receiver: &TcpListener) -> Received {
+    let (socket, _) = wait::within("a webhook request", receiver.accept()).await.expect("a connection");
+    Received::read(socket).await
+}
+
 /// Responds to the next webhook request, and returns its message. A rejected one is not retried while the test runs.
 async fn receive(receiver: &TcpListener, status: u16) -> Value {
-    let (socket, _) = wait::within("a webhook request", receiver.accept()).await.expect("a connection");
-    let mut received = Received::read(socket).await;
+    let mut received = accept(receiver).await;
     received.respond_with(status, "retry-after: 3000\r\n", &[]).await;
     serde_json::from_slice(&received.body).expect("valid JSON")
 }
@@ -173,19 +181,59 @@ async fn webhook_gets_the_key_of_a_response_and_then_its_deletion() {
 
     complete(&survey, &["ann"]).await;
     let key = api.get(CHANGES).await.lines()[0]["key"].clone();
-    assert_eq!(receive(&receiver, 204).await["data"][0]["key"], key);
+    let outcome = receive(&receiver, 204).await["data"][0].clone();
+    assert_eq!(outcome["key"], key);
     assert_eq!(api.delete("/v1/users/ann").await.status, 204);
     let rejected = receive(&receiver, 500).await;
-    assert_eq!((&rejected["type"], &rejected["data"]), (&json!("deletions"), &json!([{"change": "delete", "key": key}])));
+    let at = rejected["data"][0]["at"].as_u64().expect("a time");
+    assert_eq!((&rejected["type"], &rejected["data"]), (&json!("deletions"), &json!([{"change": "delete", "key": key, "at": at}])));
+    assert!(outcome["at"].as_u64().expect("a time") <= at);
 
     // An edit retries immediately, and keeps the position.
     let failing = || async { (api.get("/v1/webhooks/crm").await.ok(200)["state"] == "failing").then_some(()) };
     wait::until("the webhook is failing", failing).await;
     put(json!({"url": url, "outcomes": ["response_deleted"]})).await.ok(200);
-    assert_eq!(receive(&receiver, 204).await["data"], rejected["data"]);
+    assert_eq!(receive(&receiver, 204).await, rejected);
 
     complete(&survey, &["bob"]).await;
     let key = api.get(CHANGES).await.lines()[0]["key"].clone();
     assert_eq!(survey.delete_response("bob").await, 204);
-    assert_eq!(receive(&receiver, 204).await["data"], json!([{"change": "delete", "key": key}]));
+    let deleted = receive(&receiver, 204).await["data"].clone();
+    assert_eq!(deleted, json!([{"change": "delete", "key": key, "at": deleted[0]["at"]}]));
+}
+
+#[tokio::test]
+async fn webhook_gets_a_reset_after_a_restore_and_tells_deletions_of_one_key_apart() {
+    let folder = tempfile::tempdir().expect("a temporary directory");
+    let backup = folder.path().join("backup");
+    let backup = backup.to_str().expect("a UTF-8 path");
+    let mut node = Node::start(settings());
+    let survey = Survey::start(node.address_of(), "nps").await;
+    let receiver = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+    let hook = json!({"url": format!("http://{}/", receiver.local_addr().expect("a bound address")), "outcomes": ["response_deleted"]});
+    let api = Api::admin(&node);
+    api.send(api.request(Method::PUT, "/v1/webhooks/crm").json(&hook)).await.ok(200);
+    complete(&survey, &["ann"]).await;
+    run(&["backup", backup, "--url", &node.url()], &[("ENGAGE_API_KEY", ADMIN_KEY)]).succeeds();
+
+    // The restore repeats this deletion, under the same number.
+    assert_eq!(survey.delete_response("ann").await, 204);
+    let mut first = accept(&receiver).await;
+    first.respond(500).await;
+    let mut retry = accept(&receiver).await;
+    retry.respond(204).await;
+    assert_eq!((message_id(&retry), &retry.body), (message_id(&first), &first.body));
+
+    restore(&mut node, backup);
+    let reset = receive(&receiver, 204).await;
+    assert_eq!((&reset["type"], &reset["data"]), (&json!("reset"), &json!([])));
+    let mut repeated = accept(&receiver).await;
+    repeated.respond(204).await;
+    assert_ne!(message_id(&repeated), message_id(&first));
+    let [first, repeated] = [first, repeated].map(|received| serde_json::from_slice::<Value>(&received.body).expect("valid JSON"));
+    assert_eq!((&repeated["type"], &repeated["data"][0]["key"]), (&json!("deletions"), &first["data"][0]["key"]));
+}
+
+fn message_id(received: &Received) -> &str {
+    received.head.lines().find_map(|line| line.strip_prefix("webhook-id: ")).expect("a message ID")
 }
