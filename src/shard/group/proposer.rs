@@ -53,6 +53,8 @@ const FIRST_COMMAND_INDEX: u64 = 2;
 /// Time between all members supporting a new rule version and the automatic upgrade. Until then, a rollback is possible
 /// unless a command needs the new rules.
 const UPGRADE_DELAY: Duration = Duration::from_secs(600);
+/// Interval at which a shard with older rules and no commands checks whether its upgrade is due.
+const UPGRADE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Maximum sleep while waiting for a timer, because the wall clock may jump.
 const DUE_SLEEP_MAX: Duration = Duration::from_secs(10);
 
@@ -121,6 +123,7 @@ pub(crate) struct Proposer {
     /// because any single entry may be rejected.
     is_upgrading: bool,
     upgrade_delay: UpgradeDelay,
+    next_upgrade_check: Instant,
     /// This node has owned the shard before.
     has_served: bool,
 }
@@ -195,6 +198,7 @@ impl Proposer {
             version: Version::OLDEST_SERVED,
             is_upgrading: false,
             upgrade_delay: UpgradeDelay::default(),
+            next_upgrade_check: clock::monotonic(),
             has_served: false,
         }
     }
@@ -252,13 +256,15 @@ impl Proposer {
         }
     }
 
-    /// The time until the next takeover attempt, retry of parked entries or ledger timer.
+    /// The time until the next takeover attempt, retry of parked entries, ledger timer or check for an upgrade.
     fn time_until_next_action(&mut self) -> Option<Duration> {
         match self.stage {
             Stage::Elected { failures, .. } => Some(takeover_delay(failures)),
             Stage::Serving { .. } if self.in_flight.are_all_parked() => Some(PARKED_RETRY),
             Stage::Serving { .. } if self.has_capacity() && !self.pace.is_in_flight() => {
-                let due = self.parts.ledger.next_due()?;
+                let Some(due) = self.parts.ledger.next_due() else {
+                    return (self.version < Version::NEWEST).then_some(UPGRADE_CHECK_INTERVAL);
+                };
                 let pause = self.pace.pause_left();
                 Some(Duration::from_millis(due.since(self.stamper.stamp()).0).min(DUE_SLEEP_MAX).max(pause))
             }
@@ -434,7 +440,7 @@ impl Proposer {
             return false;
         }
         let waiting = self.parts.queue.take(self.parts.tuning.entry_commands_max, self.parts.tuning.entry_bytes_max);
-        if advance.is_none() && waiting.is_empty() {
+        if advance.is_none() && waiting.is_empty() && !self.is_idle_upgrade_due(now) {
             return false;
         }
         let renews = self.jumps.renewed < self.jumps.seen;
@@ -508,6 +514,15 @@ impl Proposer {
         self.is_upgrading |= self.parts.ledger.read(|ledger| waiting.iter().any(|queued| ledger.needs_newest_rules(&queued.command)));
         self.is_upgrading |= is_delay_over || waiting.iter().any(|queued| queued.command.version() > version);
         self.is_upgrading.then_some(newest)
+    }
+
+    /// Returns whether to propose an upgrade although no command is waiting. The interval also paces its retries.
+    fn is_idle_upgrade_due(&mut self, now: Instant) -> bool {
+        if now < self.next_upgrade_check {
+            return false;
+        }
+        self.next_upgrade_check = now + UPGRADE_CHECK_INTERVAL;
+        self.upgrade_for(&[]).is_some()
     }
 
     /// Idempotent, because several in-flight entries may carry the same upgrade.

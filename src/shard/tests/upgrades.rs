@@ -1,8 +1,9 @@
 //! A ledger's rule version is upgraded by a takeover if it is too old to serve. Otherwise a command that needs the
-//! newest rules causes the upgrade, and is never committed before it.
+//! newest rules causes the upgrade, and is never committed before it. Without one, the upgrade follows a delay.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use super::cluster::*;
 use super::support::*;
@@ -50,6 +51,18 @@ async fn command_of_newer_rules_is_rejected_until_all_members_support_them() {
     cluster.net.all_know(Version::NEWEST);
     cluster.propose(withdrawal).await;
     assert_eq!(leader.group(SHARD).ledger.version(), Some(Version::NEWEST));
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn idle_shard_is_upgraded_after_the_delay() {
+    let cluster = Cluster::with_rules(1, Version::OLDEST_SERVED).await;
+    let leader = cluster.owner(SHARD).await;
+    cluster.net.all_know(Version::NEWEST);
+    tokio::time::sleep(Duration::from_secs(590)).await;
+    assert_eq!(leader.group(SHARD).ledger.version(), Some(Version::OLDEST_SERVED));
+    tokio::time::sleep(Duration::from_secs(50)).await;
+    eventually("the shard is upgraded", async || leader.group(SHARD).ledger.version() == Some(Version::NEWEST)).await;
     cluster.stop().await;
 }
 
