@@ -164,9 +164,16 @@ impl Api {
         Ok(self.users.supported_version() >= version || self.rules(HOME).await? >= version)
     }
 
-    /// Rejects a request that needs a rule version which some member lacks.
+    /// Rejects a request until every shard has a rule version. It never causes that switch, which prevents a rollback.
     pub(super) async fn require(&self, version: Version) -> Result<(), Problem> {
-        if self.supports(version).await? { Ok(()) } else { Err(self.unavailable(CallError::TooNew)) }
+        const NOT_SWITCHED: &str = "this request needs formats to which the cluster has not switched yet; \
+            hint: finish the upgrade, then wait ten minutes for the switch, or save a campaign to cause it now";
+        for shard in (0..self.read.shard_count()).map(ShardId) {
+            if self.rules(shard).await? < version {
+                return Err(Problem::new(Code::Unavailable, NOT_SWITCHED));
+            }
+        }
+        Ok(())
     }
 
     /// Follows merges to the user's current ID.

@@ -1,13 +1,11 @@
 //! `GET /v1/responses/changes`: the feed that keeps a copy of all responses equal to the store.
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use futures_util::future::try_join_all;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::ledger::Command;
-use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::version::Version;
 use crate::ledger::responses::feed::FeedChange;
 use crate::protocol::code::Code;
 use crate::services::campaigns::Campaigns;
@@ -22,7 +20,7 @@ use crate::http::middleware::audit;
 use crate::http::problem::Problem;
 use crate::http::request::accept;
 use crate::http::request::input::{self, Query};
-use crate::http::state::{Api, CallError};
+use crate::http::state::Api;
 
 const LIMIT: u64 = 1_000;
 const LIMIT_MAX: u64 = 10_000;
@@ -109,7 +107,7 @@ pub(crate) async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, r
     if after.is_none() {
         audit::set_action(&request, "campaign.export");
     }
-    require_tracked_changes(&api).await?;
+    api.require(Version::RESPONSE_CHANGES).await?;
     campaigns.exclude_all_sample_responses().await.map_err(|error| to_problem(&api, error))?;
     let page = response_feed::page(api.read.as_ref(), after, limit, LedgerTime(clock::cluster_ms())).await?;
     let mut response = Format::Ndjson.response("changes");
@@ -129,19 +127,4 @@ pub(crate) async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, r
 fn parse_cursor(text: &str) -> Result<ChangeCursor, Problem> {
     ChangeCursor::parse(text)
         .ok_or_else(|| input::bad("after", "is not a cursor; hint: use the `Engage-Cursor` header of the previous page"))
-}
-
-/// Ends the upgrade delay of the shards that do not track changes yet. Fails while a member is too old for that.
-pub(super) async fn require_tracked_changes(api: &Api) -> Result<(), Problem> {
-    try_join_all((0..api.read.shard_count()).map(|shard| require_on_shard(api, ShardId(shard)))).await.map(drop)
-}
-
-async fn require_on_shard(api: &Api, shard: ShardId) -> Result<(), Problem> {
-    if api.rules(shard).await?.tracks_response_changes() {
-        return Ok(());
-    }
-    // Like any deletion, an empty one ends the delay. An owner of any release can decode it.
-    let nothing = Command::DeleteResponses { deletions: Vec::new(), expiry: None };
-    api.users.call_shard(shard, nothing).await.map_err(|error| api.unavailable(error))?;
-    if api.rules(shard).await?.tracks_response_changes() { Ok(()) } else { Err(api.unavailable(CallError::TooNew)) }
 }

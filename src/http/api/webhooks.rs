@@ -8,6 +8,7 @@ use utoipa::ToSchema;
 use crate::config::{Role, Secret};
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::time::Millis;
+use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::OutcomeKind;
 use crate::ledger::responses::filter::ANSWER_PREFIX;
 use crate::ledger::targeting::condition::Condition;
@@ -19,7 +20,6 @@ use crate::services::webhooks::{self, Backlog, ChatFormat, HookError, HookStatus
 
 use super::outcomes::{cursor, unknown_outcome};
 use super::readers::to_problem;
-use super::response_changes::require_tracked_changes;
 use crate::http::middleware::auth::Caller;
 use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
@@ -235,7 +235,7 @@ pub async fn put(
     let name = input::webhook(&request)?;
     let spec = parse_spec(&body::read_definition(&request, payload, api.limits.bounds.body()).await?)?;
     if spec.sends_deletions {
-        require_tracked_changes(&api).await?;
+        api.require(Version::RESPONSE_CHANGES).await?;
     }
     let mut found = Vec::new();
     if let Some(condition) = &spec.condition {

@@ -103,6 +103,15 @@ async fn weights_and_ranks_wait_for_the_upgrade() {
 }
 
 #[actix_web::test]
+async fn feed_of_changes_submits_nothing_before_the_switch() {
+    let node = node();
+    let request = admin(Method::GET, "/v1/responses/changes?after=AAABAA");
+    let problem = send(&node, request).await.problem(503, "unavailable");
+    assert!(problem["detail"].as_str().unwrap().contains("finish the upgrade"), "{problem}");
+    assert!(node.users.received.lock().unwrap().is_empty());
+}
+
+#[actix_web::test]
 async fn invalid_patch_names_the_field() {
     let node = node();
     for (body, field) in [(json!({}), "paused"), (json!({"ended": false}), "ended"), (json!({"ended": true, "paused": false}), "ended")] {

@@ -80,9 +80,12 @@ impl Version {
         self >= Version::LATE_RECORDS
     }
 
+    /// The first version that serves the feed of changed responses.
+    pub(crate) const RESPONSE_CHANGES: Version = Version::FOURTEENTH;
+
     /// The response store numbers its records and keeps tombstones, for the feed of changes.
     pub(crate) fn tracks_response_changes(self) -> bool {
-        self >= Version::FOURTEENTH
+        self >= Version::RESPONSE_CHANGES
     }
 
     /// Every node keeps a webhook's encrypted URL. An older node would drop it, and post to the masked one.
@@ -151,10 +154,8 @@ impl Version {
         self >= Version::FOURTEENTH
     }
 
-    /// Every node returns the rows from which a summary with `unit` or `sort` is counted.
-    pub(crate) fn reports_response_rows(self) -> bool {
-        self >= Version::FOURTEENTH
-    }
+    /// The first version whose nodes return the rows from which a summary with `unit` or `sort` is counted.
+    pub(crate) const RESPONSE_ROWS: Version = Version::FOURTEENTH;
 
     /// A shard reports its imported finish times.
     pub(crate) fn reports_import_times(self) -> bool {

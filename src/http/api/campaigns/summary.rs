@@ -7,7 +7,7 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::interfaces::calls::CallError;
+use crate::ledger::model::version::Version;
 use crate::ledger::responses::filter::ANSWER_PREFIX;
 use crate::ledger::responses::question_map::{MappedQuestion, QuestionMap};
 use crate::ledger::responses::stops::{StopCounts, TourCounts};
@@ -16,7 +16,7 @@ use crate::ledger::responses::summary::{
 };
 use crate::ledger::responses::topics::BY_TOPIC;
 use crate::ledger::responses::weights::{QuestionWeights, UNIT_WEIGHT};
-use crate::services::campaigns::{Campaigns, Grouping, HOME, Order, Summary, Top, VALUES_MAX};
+use crate::services::campaigns::{Campaigns, Grouping, Order, Summary, Top, VALUES_MAX};
 
 use super::responses::select;
 use super::to_problem;
@@ -176,8 +176,8 @@ pub async fn summary(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reque
     }
     let is_grouped = interval.is_some() || by.is_some();
     let grouping = Grouping { interval, by, unit: unit.map(str::to_owned), top: ranking.top(&selection.map)? };
-    if grouping.needs_rows() && !api.rules(HOME).await?.reports_response_rows() {
-        return Err(api.unavailable(CallError::TooNew));
+    if grouping.needs_rows() {
+        api.require(Version::RESPONSE_ROWS).await?;
     }
     let count = campaigns.summarize(&selection, grouping);
     let mut summary = export::scan(async { count.await.map_err(|error| to_problem(&api, error)) }).await?;
