@@ -12,7 +12,9 @@ import os
 import re
 import sqlite3
 import sys
-from typing import Any, NamedTuple
+from http.client import HTTPException
+from importlib import import_module
+from typing import Any, NamedTuple, NoReturn
 from urllib.error import HTTPError
 from urllib.parse import urlencode
 from urllib.request import Request, urlopen
@@ -22,6 +24,11 @@ class Page(NamedTuple):
     changes: list[dict[str, Any]]
     cursor: str
     has_more: bool
+
+
+def fail(problem: str, cause: object) -> NoReturn:
+    """Prints one line, and exits with 1."""
+    sys.exit(" ".join(f"{problem}: {cause}".split()))
 
 
 def fetch(cursor: str) -> Page:
@@ -50,14 +57,10 @@ def to_json(response: dict[str, Any]) -> str:
 class Copy:
     """The responses, and the cursor up to which they are complete."""
 
-    def __init__(self, address: str) -> None:
-        self.database: Any
-        if address.startswith(("postgresql://", "postgres://")):
-            import psycopg  # type: ignore[import-not-found]
-
-            self.database, self.placeholder = psycopg.connect(address), "%s"
-        else:
-            self.database, self.placeholder = sqlite3.connect(address), "?"
+    def __init__(self, driver: Any, address: str) -> None:
+        self.database = driver.connect(address)
+        self.placeholder = "?" if driver is sqlite3 else "%s"
+        if driver is sqlite3:
             # Otherwise an erased user's answers stay in the file.
             self.execute("PRAGMA secure_delete = ON")
         self.execute("CREATE TABLE IF NOT EXISTS responses (key TEXT PRIMARY KEY, campaign TEXT, response JSONB)")
@@ -85,22 +88,37 @@ class Copy:
         self.cursor = page.cursor
 
 
-def main() -> None:
-    copy = Copy(sys.argv[1])
+def update(copy: Copy) -> None:
     after = copy.cursor
     while True:
         try:
             page = fetch(after)
         except HTTPError as error:
             if error.code != 410 or not after:
-                sys.exit(f"{error}: {error.read().decode()}")
+                fail(str(error), error.read().decode(errors="replace"))
             print("the cursor has expired; reloading all responses", file=sys.stderr)
             after = ""
             continue
+        except (OSError, HTTPException) as error:
+            fail(f"cannot read from {os.environ['ENGAGE_URL']}", error)
         copy.apply(page, is_reload=not after)
         if not page.has_more:
             return
         after = page.cursor
+
+
+def main() -> None:
+    if len(sys.argv) != 2 or not {"ENGAGE_URL", "ENGAGE_API_KEY"} <= os.environ.keys():
+        fail("usage", "ENGAGE_URL=... ENGAGE_API_KEY=... python3 sync.py DATABASE")
+    address = sys.argv[1]
+    try:
+        driver = import_module("psycopg" if address.startswith(("postgresql://", "postgres://")) else "sqlite3")
+    except ImportError as error:
+        fail("cannot load the database's driver", error)
+    try:
+        update(Copy(driver, address))
+    except driver.Error as error:
+        fail("cannot update the database", error)
 
 
 if __name__ == "__main__":

@@ -39,3 +39,9 @@ test("sync.py fails if a page ends between two chunks", async (t) => {
   );
   await assert.rejects(run("copy.db"), /IncompleteRead/);
 });
+
+test("sync.py names the cause of a failure in one line", async (t) => {
+  const { run } = await setUp(t, "python3", "../../docs/examples/sync.py", (request) => request.socket.destroy());
+  await assert.rejects(run("copy.db"), { code: 1, stderr: /^cannot read from http:.+\n$/ });
+  await assert.rejects(run("missing/copy.db"), { code: 1, stderr: /^cannot update the database: .+\n$/ });
+});
