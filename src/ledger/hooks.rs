@@ -11,7 +11,7 @@ use super::model::effect::Offer;
 use super::model::reply::Confirm;
 use super::model::{Ack, Attach, DeviceId, EngagementId, LedgerTime, Payload, State};
 use super::outcomes::outcome::Reason;
-use super::responses::{Cause, ResponseChange, ResponseKey};
+use super::responses::{Cause, ResponseKey, StoreChange};
 use super::user::ack::{Contact, Progress};
 use super::user::{Context, Delivery, Ending, Settled, User};
 
@@ -260,7 +260,7 @@ pub(super) fn after_late_answer(user: &mut User, context: &mut Context<'_>, reco
 pub(super) fn on_answer_after_deletion(context: &mut Context<'_>, record: &Settled) {
     let campaign = record.campaign_delivery.map_or(0, |past| past.campaign_number);
     let key = ResponseKey { campaign, user: context.user.clone(), window: record.window };
-    context.responses.push(ResponseChange::Delete(key, Some(LedgerTime(0))));
+    context.responses.push(StoreChange::Delete(key, Some(LedgerTime(0))));
 }
 
 /// Lets the user receive a campaign with this ID again.

@@ -17,7 +17,7 @@ use super::model::view::Counts;
 use super::model::{Command, Effect, LedgerTime, Reply, Settings, UserId, WindowId};
 use super::outcomes::log::{OutcomeLog, Spillable};
 use super::responses::takeovers::Takeovers;
-use super::responses::{ResponseChange, StorageEffects};
+use super::responses::{StorageEffects, StoreChange};
 use super::storage::due_index::DueIndex;
 use super::storage::notes::Notes;
 use super::storage::sign_outs::ErasedSignOuts;
@@ -114,7 +114,7 @@ impl Ledger {
         });
         self.free_ended_campaigns();
         self.schedule_eviction();
-        self.storage_effects.has_erased |= self.storage_effects.responses.iter().any(|change| matches!(change, ResponseChange::Delete(..)));
+        self.storage_effects.has_erased |= self.storage_effects.responses.iter().any(|change| matches!(change, StoreChange::Delete(..)));
         self.response_sequence += self.storage_effects.responses.len() as u64;
         self.storage_effects.evicted_outcomes = std::mem::take(&mut self.outcomes.evicted);
         self.storage_effects.reduced_outcomes = std::mem::take(&mut self.outcomes.reduced);

@@ -10,7 +10,7 @@ use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::{AckReply, AttachReply, EndState, PublishReply, RequestReply};
 use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::ledger::model::version::Version;
-use engage::ledger::responses::ResponseChange;
+use engage::ledger::responses::StoreChange;
 use engage::ledger::{Applied, Command, Ledger, Reply};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -41,7 +41,7 @@ pub struct Harness {
     pub user: UserId,
     pub now: u64,
     /// All changes that the ledger has emitted for the response store.
-    pub response_changes: Vec<ResponseChange>,
+    pub response_changes: Vec<StoreChange>,
     capture: Capture,
     connections: u64,
     command_count: u64,

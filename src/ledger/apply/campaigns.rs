@@ -7,7 +7,7 @@ use crate::ledger::campaign::revisions::Revision;
 use crate::ledger::campaign::{Campaign, CampaignReply, CampaignSpec, Change};
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::EngagementId;
-use crate::ledger::responses::ResponseChange;
+use crate::ledger::responses::StoreChange;
 use crate::ledger::responses::layouts::Layouts;
 
 impl Ledger {
@@ -83,7 +83,7 @@ impl Ledger {
     /// Frees the data of the campaigns that the current command has removed or withdrawn.
     pub(crate) fn free_ended_campaigns(&mut self) {
         for Removal { campaign, may_have_answers } in self.campaigns.take_removed() {
-            self.change_responses(ResponseChange::DropCampaign(campaign.number));
+            self.change_responses(StoreChange::DropCampaign(campaign.number));
             self.history.remove_campaign(campaign.number);
             if self.settings.version.records_applied_files() {
                 Arc::make_mut(&mut self.history.files).record_removal(&campaign);

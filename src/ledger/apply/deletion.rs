@@ -7,7 +7,7 @@ use crate::ledger::model::{Effect, LedgerTime, Millis, Reply};
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::responses::deletion::{Deletion, DeletionReply, Expiry, ExpiryProgress, Part, RemovedCampaign};
 use crate::ledger::responses::revocation::RevocationKind;
-use crate::ledger::responses::{ResponseChange, ResponseKey};
+use crate::ledger::responses::{ResponseKey, StoreChange};
 
 /// Maximum number of outcome segments that one `Advance` clears of a removed campaign's answers.
 const CLEARED_SEGMENTS_MAX: usize = 4;
@@ -54,7 +54,7 @@ impl Ledger {
             let times = cutoff.map_or(LedgerTime(0)..=self.now, |cutoff| cutoff..=deletion.changed_at);
             self.outcomes.clear_data(times, Some(user), |outcome| outcome.id == *campaign.id() && outcome.window == Some(*window));
         }
-        self.change_responses(ResponseChange::Delete(deletion.key, cutoff));
+        self.change_responses(StoreChange::Delete(deletion.key, cutoff));
     }
 
     fn delete_user_answers(

@@ -3,7 +3,7 @@
 use crate::ledger::ledger::{Ledger, UserTotals};
 use crate::ledger::model::reply::{AckReply, AttachReply, TrackReply};
 use crate::ledger::model::{Command, Effect, Key, LedgerTime, Reply, UserId};
-use crate::ledger::responses::ResponseChange;
+use crate::ledger::responses::StoreChange;
 use crate::ledger::responses::revocation::RevocationKind;
 use crate::ledger::storage::sign_outs::Revoked;
 use crate::ledger::user::User;
@@ -22,7 +22,7 @@ impl Ledger {
             self.outcomes.anonymize(id);
         }
         if !mutant!(ErasureKeepsResponses) {
-            self.change_responses(ResponseChange::EraseUser(id.clone()));
+            self.change_responses(StoreChange::EraseUser(id.clone()));
         }
         if self.settings.version.hashes_erased_sign_outs() {
             self.hash_sign_out(id);

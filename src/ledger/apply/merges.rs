@@ -7,7 +7,7 @@ use crate::ledger::merge::{self, MergeStep, Stage};
 use crate::ledger::model::reply::MergeReply;
 use crate::ledger::model::{Effect, UserId};
 use crate::ledger::responses::revocation::RevocationKind;
-use crate::ledger::responses::{PendingDuplicate, ResponseChange, ResponseKey};
+use crate::ledger::responses::{PendingDuplicate, ResponseKey, StoreChange};
 use crate::ledger::user::User;
 
 impl Ledger {
@@ -15,7 +15,7 @@ impl Ledger {
     pub(crate) fn merge(&mut self, id: &UserId, other: &UserId, step: &MergeStep, effects: &mut Vec<Effect>) -> MergeReply {
         match *step {
             MergeStep::MarkDuplicate { campaign, window } => {
-                self.change_responses(ResponseChange::MarkDuplicate(ResponseKey { campaign, user: id.clone(), window }, self.now));
+                self.change_responses(StoreChange::MarkDuplicate(ResponseKey { campaign, user: id.clone(), window }, self.now));
                 return MergeReply::Done;
             }
             MergeStep::DuplicateMarked { campaign, window } => {

@@ -4,12 +4,12 @@ use crate::ledger::features::recording;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::UserId;
 use crate::ledger::responses::import::Import;
-use crate::ledger::responses::{Cause, ResponseChange};
+use crate::ledger::responses::{Cause, StoreChange};
 use crate::ledger::user::{Delivery, User};
 
 impl Ledger {
     /// Queues a change to stored responses, unless the store has never held anything.
-    pub(crate) fn change_responses(&mut self, change: ResponseChange) {
+    pub(crate) fn change_responses(&mut self, change: StoreChange) {
         if self.response_sequence > 0 || !self.storage_effects.responses.is_empty() {
             self.storage_effects.responses.push(change);
         }
@@ -25,7 +25,7 @@ impl Ledger {
         let answering: Vec<(UserId, User)> =
             self.users.iter_hot().filter(|(_, user)| is_answering(user)).map(|(id, user)| (id.clone(), user.clone())).collect();
         let open = answering.iter().flat_map(|(id, user)| user.buffer.iter().map(|delivery| (id.clone(), delivery.window))).collect();
-        self.storage_effects.responses.push(ResponseChange::Import(Box::new(Import { outcomes: self.outcomes.clone(), campaigns, open })));
+        self.storage_effects.responses.push(StoreChange::Import(Box::new(Import { outcomes: self.outcomes.clone(), campaigns, open })));
         // The outcomes of an open delivery may have been evicted, and a snooze has none.
         for (id, user) in answering {
             self.with_context(&id, &mut Vec::new(), |context| {

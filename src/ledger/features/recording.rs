@@ -3,7 +3,7 @@
 use super::event_values;
 use crate::ledger::model::{Ack, EngagementId, Payload, State, Version, WindowId};
 use crate::ledger::outcomes::outcome::Reason;
-use crate::ledger::responses::{Cause, Response, ResponseChange, ResponseKey, ResponseRecord};
+use crate::ledger::responses::{Cause, Response, ResponseKey, ResponseRecord, StoreChange};
 use crate::ledger::targeting::attributes::Attributes;
 use crate::ledger::targeting::recorded::EVENT_PREFIX;
 use crate::ledger::targeting::tags::Tags;
@@ -106,7 +106,7 @@ fn with_tags(user: &User, mut object: serde_json::Map<String, serde_json::Value>
 impl Context<'_> {
     pub(crate) fn put_response(&mut self, response: Response, cause: Cause) {
         self.campaigns.record_response(response.key.campaign);
-        self.responses.push(ResponseChange::Put(response, cause));
+        self.responses.push(StoreChange::Put(response, cause));
     }
 
     /// Returns the cause for a completion or dismissal without new data.

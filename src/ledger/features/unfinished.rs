@@ -14,7 +14,7 @@ use super::participation::Participations;
 use super::requests;
 use crate::ledger::campaign::Campaign;
 use crate::ledger::model::{EngagementId, LedgerTime, State, UserId, WindowId};
-use crate::ledger::responses::{PendingDuplicate, ResponseChange, ResponseKey};
+use crate::ledger::responses::{PendingDuplicate, ResponseKey, StoreChange};
 use crate::ledger::user::{Context, Delivery, Ending, Settled, User};
 
 /// The leftovers of one round.
@@ -134,7 +134,7 @@ pub(crate) fn count_once(user: &mut User, context: &mut Context<'_>, campaign_nu
     for (window, merged_id) in earlier {
         let key = ResponseKey { campaign: campaign_number, user: merged_id.unwrap_or_else(|| context.user.clone()), window };
         if key.user == *context.user {
-            context.responses.push(ResponseChange::MarkDuplicate(key, context.at));
+            context.responses.push(StoreChange::MarkDuplicate(key, context.at));
         } else {
             context.campaigns.collection.pending_duplicates.insert(PendingDuplicate { key, user: context.user.clone() });
         }

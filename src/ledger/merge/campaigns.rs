@@ -9,7 +9,7 @@ use crate::ledger::features::unfinished::{self, Unfinished};
 use crate::ledger::features::{experiments, imports, moves, recording};
 use crate::ledger::model::{LedgerTime, State, UserId, WindowId};
 use crate::ledger::responses::import::Collector;
-use crate::ledger::responses::{Cause, Response, ResponseChange, ResponseKey};
+use crate::ledger::responses::{Cause, Response, ResponseKey, StoreChange};
 use crate::ledger::user::state::settled::is_blocking;
 use crate::ledger::user::{Context, Delivery, Settled, User};
 
@@ -156,7 +156,7 @@ impl Context<'_> {
         let has_response = self.settings.version.stores_responses() && delivery.has_answers();
         let collector = self.campaigns.collector_of(&delivery.content, self.settings.version);
         if let Some(Collector { campaign_number: campaign, .. }) = collector.filter(|_| has_response) {
-            self.responses.push(ResponseChange::Remove(ResponseKey { campaign, user: self.user.clone(), window: delivery.window }));
+            self.responses.push(StoreChange::Remove(ResponseKey { campaign, user: self.user.clone(), window: delivery.window }));
         }
     }
 }

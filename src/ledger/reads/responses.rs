@@ -12,7 +12,7 @@ use crate::ledger::responses::{PendingDuplicate, ResponseKey};
 const PENDING_PER_READ: usize = 256;
 
 impl Ledger {
-    /// Returns the number of [`ResponseChange`]s that this ledger has emitted.
+    /// Returns the number of [`StoreChange`]s that this ledger has emitted.
     #[must_use]
     pub fn response_sequence(&self) -> u64 {
         self.response_sequence

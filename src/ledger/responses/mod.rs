@@ -1,6 +1,6 @@
 //! Responses: what a user answered in one delivery of a campaign (G11).
 //!
-//! Responses are too numerous to keep in the ledger. The ledger decides what to store and emits a [`ResponseChange`]
+//! Responses are too numerous to keep in the ledger. The ledger decides what to store and emits a [`StoreChange`]
 //! for each decision, and every replica applies those changes to its own store (`shard::responses`). The ledger never
 //! reads the store, so it stays pure.
 //!
@@ -108,7 +108,7 @@ pub struct ResponseRecord {
     /// The user's variant, if the campaign has variants.
     #[serde(default)]
     pub variant: Option<VariantId>,
-    /// The number of the last [`ResponseChange`] to this record, or 0 before rule version 14. The store sets it.
+    /// The number of the last [`StoreChange`] to this record, or 0 before rule version 14. The store sets it.
     #[serde(default)]
     pub sequence: u64,
 }
@@ -212,7 +212,7 @@ impl ResponseRecord {
 
 /// A change to a shard's response store. Applying a sequence of changes again gives the same result.
 #[derive(Clone, Debug)]
-pub enum ResponseChange {
+pub enum StoreChange {
     /// Stores a response, or updates it with [`ResponseRecord::after`].
     Put(Response, Cause),
     /// Removes a response that a merge has moved to another ID.
@@ -241,7 +241,7 @@ pub struct PendingDuplicate {
 #[derive(Clone, Debug, Default)]
 pub struct StorageEffects {
     /// In order. The last one has the number [`crate::ledger::Ledger::response_sequence`].
-    pub responses: Vec<ResponseChange>,
+    pub responses: Vec<StoreChange>,
     /// Whether the log now contains data of an erased user, which must be removed from the files.
     pub has_erased: bool,
     pub revocations: Vec<Revocation>,

@@ -9,7 +9,7 @@ use crate::ledger::model::{
 };
 use crate::ledger::outcomes::log::OutcomeLog;
 use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind, Reason};
-use crate::ledger::responses::ResponseChange;
+use crate::ledger::responses::StoreChange;
 
 /// The time, settings and shared state for one command on one user.
 pub(crate) struct Context<'a> {
@@ -21,7 +21,7 @@ pub(crate) struct Context<'a> {
     pub outcomes: &'a mut OutcomeLog,
     pub effects: &'a mut Vec<Effect>,
     /// Changes for the response store.
-    pub responses: &'a mut Vec<ResponseChange>,
+    pub responses: &'a mut Vec<StoreChange>,
     /// Deduplicates content that is published to many users.
     pub recent: &'a mut RecentContents,
     pub campaigns: &'a mut Campaigns,

@@ -18,7 +18,7 @@ use super::tombstones::{FeedState, Stamp, TOMBSTONES, TOMBSTONES_MAX};
 use crate::ledger::Ledger;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::responses::{Cause, Response, ResponseChange, ResponseRecord};
+use crate::ledger::responses::{Cause, Response, ResponseRecord, StoreChange};
 use crate::shard::error::is_damage;
 use crate::shard::files;
 use crate::shard::state::ledger_cell::{LedgerCell, NumberedChange};
@@ -210,22 +210,22 @@ impl ResponseStore {
 
     /// Applies a change. It numbers every record that it writes, even if nothing else differs. A replay on a newer copy
     /// cannot tell which changes had an effect, and must still reach the same numbers.
-    fn apply(&self, totals: &mut Totals, change: ResponseChange, stamp: Option<Stamp>) -> io::Result<()> {
+    fn apply(&self, totals: &mut Totals, change: StoreChange, stamp: Option<Stamp>) -> io::Result<()> {
         match change {
-            ResponseChange::Put(response, cause) => self.put(totals, response, cause, stamp),
-            ResponseChange::Import(import) => import.responses().try_for_each(|(response, cause)| self.put(totals, response, cause, stamp)),
-            ResponseChange::Remove(key) => {
+            StoreChange::Put(response, cause) => self.put(totals, response, cause, stamp),
+            StoreChange::Import(import) => import.responses().try_for_each(|(response, cause)| self.put(totals, response, cause, stamp)),
+            StoreChange::Remove(key) => {
                 let key = key.to_bytes();
                 let Some(stored) = self.skip_damage(self.table_for_writing()?.get(&key))? else { return Ok(()) };
                 self.remove(totals, &key, &stored, stamp)
             }
-            ResponseChange::Delete(key, cutoff) => {
+            StoreChange::Delete(key, cutoff) => {
                 let key = key.to_bytes();
                 let Some(stored) = self.skip_damage(self.table_for_writing()?.get(&key))? else { return Ok(()) };
                 let at = decode::<ResponseRecord>(&stored)?.at;
                 if cutoff.is_none_or(|cutoff| at < cutoff) { self.remove(totals, &key, &stored, stamp) } else { Ok(()) }
             }
-            ResponseChange::MarkDuplicate(key, at) => {
+            StoreChange::MarkDuplicate(key, at) => {
                 let key = key.to_bytes();
                 let Some(stored) = self.skip_damage(self.table_for_writing()?.get(&key))? else { return Ok(()) };
                 let mut record = decode::<ResponseRecord>(&stored)?.as_duplicate(at);
@@ -233,8 +233,8 @@ impl ResponseStore {
                 record.sequence = record.sequence.max(stamp.map_or(0, |stamp| stamp.sequence));
                 self.replace(totals, &key, Some(&stored), Some(&encode(&record)))
             }
-            ResponseChange::EraseUser(user) => self.erase(totals, &user, stamp),
-            ResponseChange::DropCampaign(number) => {
+            StoreChange::EraseUser(user) => self.erase(totals, &user, stamp),
+            StoreChange::DropCampaign(number) => {
                 if let Some(campaign) = totals.campaigns.get_mut(&number) {
                     campaign.is_dropped = true;
                     totals.feed.dropped.extend(stamp.map(|stamp| (number, stamp)));

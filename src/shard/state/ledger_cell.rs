@@ -16,7 +16,7 @@ use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::OutcomeKind;
 use crate::ledger::responses::revocation::Revocation;
-use crate::ledger::responses::{ResponseChange, StorageEffects};
+use crate::ledger::responses::{StorageEffects, StoreChange};
 use crate::ledger::storage::snapshot::{Restore, View};
 use crate::ledger::{Applied, Command, Ledger};
 use crate::shard::snapshot::format::ReadError;
@@ -57,7 +57,7 @@ pub struct LedgerCell {
 /// A change for the response store, with the time and the rules under which the ledger emitted it.
 pub(crate) struct NumberedChange {
     pub sequence: u64,
-    pub change: ResponseChange,
+    pub change: StoreChange,
     pub at: LedgerTime,
     pub version: Version,
 }

@@ -16,7 +16,7 @@ use engage::ledger::model::version::Version;
 use engage::ledger::reads::assignment_list::AssignmentRow;
 use engage::ledger::reads::explain::Cause;
 use engage::ledger::reads::query::{TargetingQuery, TargetingReply};
-use engage::ledger::responses::ResponseChange;
+use engage::ledger::responses::StoreChange;
 use engage::ledger::responses::filter::ResponseFilter;
 use engage::ledger::responses::summary::{BY_VARIANT, Counter, SummarySpec};
 use engage::ledger::targeting::condition::Condition;
@@ -98,7 +98,7 @@ fn variant_is_on_updates_outcomes_and_responses() {
     assert_eq!(harness.ledger.deliveries(&harness.user, 0, 9)[0].variant, expected);
     let outcomes = harness.ledger.outcomes().after(harness.ledger.outcomes().before_oldest(), 9).unwrap();
     assert_eq!(outcomes.iter().filter(|(_, outcome)| outcome.variant == expected).count(), 5);
-    let Some(ResponseChange::Put(response, _)) = harness.response_changes.last() else { panic!("no response was stored") };
+    let Some(StoreChange::Put(response, _)) = harness.response_changes.last() else { panic!("no response was stored") };
     for (name, groups) in [("a", vec![]), ("b", vec!["b"])] {
         let condition = Condition::parse_filter(&json!({"$variant": name}).to_string()).unwrap();
         let filter = Some(ResponseFilter::new(condition, LedgerTime(0)));

@@ -12,7 +12,7 @@ use engage::ledger::model::limits::{HashKey, Settings};
 use engage::ledger::model::reply::AttachReply;
 use engage::ledger::model::version::Version;
 use engage::ledger::outcomes::outcome::{Outcome, OutcomeKind};
-use engage::ledger::responses::{Cause, Response, ResponseChange, ResponseKey, ResponseRecord};
+use engage::ledger::responses::{Cause, Response, ResponseKey, ResponseRecord, StoreChange};
 use engage::ledger::{Command, Reply};
 
 use crate::campaign::campaigns::{edited, nps, put};
@@ -25,7 +25,7 @@ const DAY: u64 = 24 * HOUR;
 pub type Store = BTreeMap<ResponseKey, ResponseRecord>;
 
 /// Applies a change as a replica's response store does.
-pub fn apply_change(store: &mut Store, change: ResponseChange) {
+pub fn apply_change(store: &mut Store, change: StoreChange) {
     fn upsert(store: &mut Store, Response { key, record }: Response, cause: Cause) {
         let record = match store.remove(&key) {
             Some(stored) => record.after(stored, cause),
@@ -34,15 +34,15 @@ pub fn apply_change(store: &mut Store, change: ResponseChange) {
         store.insert(key, record);
     }
     match change {
-        ResponseChange::Put(response, cause) => upsert(store, response, cause),
-        ResponseChange::Import(import) => import.responses().for_each(|(response, cause)| upsert(store, response, cause)),
-        ResponseChange::Remove(removed) => store.retain(|key, _| *key != removed),
-        ResponseChange::Delete(deleted, cutoff) => {
+        StoreChange::Put(response, cause) => upsert(store, response, cause),
+        StoreChange::Import(import) => import.responses().for_each(|(response, cause)| upsert(store, response, cause)),
+        StoreChange::Remove(removed) => store.retain(|key, _| *key != removed),
+        StoreChange::Delete(deleted, cutoff) => {
             store.retain(|key, record| *key != deleted || cutoff.is_some_and(|cutoff| record.at >= cutoff))
         }
-        ResponseChange::EraseUser(user) => store.retain(|key, _| key.user != user),
-        ResponseChange::DropCampaign(campaign) => store.retain(|key, _| key.campaign != campaign),
-        ResponseChange::MarkDuplicate(key, at) => drop(store.entry(key).and_modify(|record| *record = record.as_duplicate(at))),
+        StoreChange::EraseUser(user) => store.retain(|key, _| key.user != user),
+        StoreChange::DropCampaign(campaign) => store.retain(|key, _| key.campaign != campaign),
+        StoreChange::MarkDuplicate(key, at) => drop(store.entry(key).and_modify(|record| *record = record.as_duplicate(at))),
     }
 }
 
@@ -254,7 +254,7 @@ fn upgrade_imports_every_round_once() {
     answer(&mut harness, 3, "5");
     harness.apply(upgrade);
     assert_eq!(stored(&harness), ["u1 Completed 9", "u1 Completed 5"]);
-    assert_eq!(harness.response_changes.iter().filter(|change| matches!(change, ResponseChange::Import(_))).count(), 1);
+    assert_eq!(harness.response_changes.iter().filter(|change| matches!(change, StoreChange::Import(_))).count(), 1);
 }
 
 #[test]

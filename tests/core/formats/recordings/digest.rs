@@ -5,7 +5,7 @@ use engage::ledger::campaign::revisions::HistoryQuery;
 use engage::ledger::model::ids::UserId;
 use engage::ledger::model::time::LedgerTime;
 use engage::ledger::reads::query::TargetingQuery;
-use engage::ledger::responses::{Cause, ResponseChange, StorageEffects};
+use engage::ledger::responses::{Cause, StorageEffects, StoreChange};
 use engage::ledger::{Command, Ledger};
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
@@ -69,15 +69,15 @@ fn digest_storage_effects(effects: &StorageEffects) -> u32 {
         Cause::Closing => 2,
     };
     let changes = effects.responses.iter().map(|change| match change {
-        ResponseChange::Put(response, cause) => digest(&(0, response, number_of(*cause))),
-        ResponseChange::Remove(key) => digest(&(1, key)),
-        ResponseChange::EraseUser(user) => digest(&(2, user)),
-        ResponseChange::DropCampaign(number) => digest(&(3, number)),
-        ResponseChange::Import(import) => {
+        StoreChange::Put(response, cause) => digest(&(0, response, number_of(*cause))),
+        StoreChange::Remove(key) => digest(&(1, key)),
+        StoreChange::EraseUser(user) => digest(&(2, user)),
+        StoreChange::DropCampaign(number) => digest(&(3, number)),
+        StoreChange::Import(import) => {
             digest(&(4, Vec::from_iter(import.responses().map(|(response, cause)| (response, number_of(cause))))))
         }
-        ResponseChange::MarkDuplicate(key, at) => digest(&(5, key, at)),
-        ResponseChange::Delete(key, cutoff) => digest(&(6, key, cutoff)),
+        StoreChange::MarkDuplicate(key, at) => digest(&(5, key, at)),
+        StoreChange::Delete(key, cutoff) => digest(&(6, key, cutoff)),
     });
     digest(&(Vec::from_iter(changes), effects.has_erased, effects.evicted_outcomes, effects.reduced_outcomes))
 }
