@@ -7,10 +7,11 @@ use clap::Args;
 use serde_json::json;
 
 use super::OutputOptions;
-use super::files::{file_name, paths, write_definition};
+use super::files::{campaign_id, file_name, mark_as_ended, paths, write_definition};
+use super::sync::if_found;
 use crate::cli::target::Permission;
 use crate::cli::{escape, output, value_parsers};
-use crate::client::Campaign;
+use crate::client::{Api, ApiError, Campaign};
 
 #[derive(Debug, Args)]
 pub(super) struct Export {
@@ -32,7 +33,8 @@ impl Export {
         // An ended campaign's definition would start it on another cluster.
         let (ended, current): (Vec<_>, Vec<_>) = api.campaigns().await?.into_iter().partition(|campaign| campaign.state == "ended");
         let current_ids: Vec<String> = current.iter().map(|campaign| campaign.id.clone()).collect();
-        if let Some(id) = self.ids.iter().find(|id| !current_ids.contains(id)) {
+        let marked_ids = self.mark_stale_files(&api, &current_ids).await?;
+        if let Some(id) = self.ids.iter().find(|id| !current_ids.contains(id) && !marked_ids.contains(id)) {
             bail!("campaign {} has ended or does not exist; hint: `engage campaign list` shows the campaigns", escape::line(id));
         }
         std::fs::create_dir_all(&self.dir).with_context(|| format!("cannot create the directory {}", self.dir.display()))?;
@@ -50,8 +52,9 @@ impl Export {
             write_definition(&path, &definition, is_paused)?;
             exported.push([id.clone(), path.display().to_string()]);
         }
-        if is_whole_cluster {
-            self.report_rest(&exported, ended.len())?;
+        if is_whole_cluster && !ended.is_empty() {
+            let count = output::count(ended.len() as u64, "ended or deleted campaign");
+            output::note(format_args!("left out {count}; hint: `engage campaign definition ID` prints an ended one"));
         }
         match self.options.json {
             true => output::json(&exported.iter().map(|[id, file]| json!({"id": id, "file": file})).collect::<Vec<_>>()),
@@ -59,18 +62,36 @@ impl Export {
         }
     }
 
-    /// Reports the files that were not written, and the campaigns that have ended.
-    fn report_rest(&self, exported: &[[String; 2]], ended_count: usize) -> anyhow::Result<()> {
-        let is_left_over = |path: &String| !exported.iter().any(|[_, written]| written == path);
-        let left_over = paths(&self.dir)?.into_iter().map(|path| path.display().to_string()).filter(is_left_over);
-        let hint = "`apply` would start it on another cluster; hint: remove the file";
-        output::warnings(
-            &left_over.map(|path| format!("{path}: its campaign has ended or does not exist, but {hint}")).collect::<Vec<_>>(),
-        );
-        if ended_count > 0 {
-            let count = output::count(ended_count as u64, "ended or deleted campaign");
-            output::note(format_args!("left out {count}; hint: `engage campaign definition ID` prints an ended one"));
+    /// Marks the selected files whose campaigns have ended or were deleted, and returns their IDs. A file whose ID the
+    /// cluster does not know stays as it is, because it may define a new campaign.
+    async fn mark_stale_files(&self, api: &Api, current_ids: &[String]) -> anyhow::Result<Vec<String>> {
+        let mut marked_ids = Vec::new();
+        if !self.dir.is_dir() {
+            return Ok(marked_ids);
         }
-        Ok(())
+        for path in paths(&self.dir)? {
+            let id = campaign_id(&path)?;
+            let is_selected = self.ids.is_empty() || self.ids.contains(&id);
+            if !is_selected || current_ids.contains(&id) {
+                continue;
+            }
+            let warning = if has_ended(api, &id).await.with_context(|| format!("cannot look up {}", escape::line(&id)))? {
+                mark_as_ended(&id, &path)?;
+                marked_ids.push(id);
+                "its campaign has ended or was deleted, so the file now has `\"ended\": true`, and `apply` skips it"
+            } else {
+                "this cluster has no such campaign, so the file is unchanged; hint: remove it unless `apply` should use it"
+            };
+            output::warnings(&[format!("{}: {warning}", path.display())]);
+        }
+        Ok(marked_ids)
+    }
+}
+
+/// Returns whether a campaign has ended or was deleted, even if it is no longer stored.
+async fn has_ended(api: &Api, id: &str) -> Result<bool, ApiError> {
+    match if_found(api.campaign_status(id).await)? {
+        Some(status) => Ok(status.campaign.state == "ended"),
+        None => Ok(api.applied_campaign(id).await?.deleted),
     }
 }

@@ -7,8 +7,8 @@ use anyhow::{Context as _, bail};
 use percent_encoding::percent_decode_str;
 use serde_json::value::{RawValue, to_raw_value};
 
-use super::read_json;
-use crate::cli::{escape, output};
+use super::{contents, read_json};
+use crate::cli::{encoding, escape, output};
 
 const EXTENSION: &str = "json";
 
@@ -19,6 +19,8 @@ pub(super) struct CampaignFile {
     pub definition: Box<RawValue>,
     /// Whether the campaign was paused when it was exported.
     pub is_paused: bool,
+    /// Whether a later export found that the campaign had ended or was deleted.
+    pub has_ended: bool,
 }
 
 /// Lists the JSON files of a directory. Hidden files and subdirectories are ignored.
@@ -39,9 +41,7 @@ pub(super) fn paths(dir: &Path) -> anyhow::Result<Vec<PathBuf>> {
 pub(super) fn read_all(dir: &Path) -> anyhow::Result<Vec<CampaignFile>> {
     let mut files: BTreeMap<String, CampaignFile> = BTreeMap::new();
     for path in paths(dir)? {
-        let stem = path.file_stem().unwrap_or_default().as_encoded_bytes();
-        let id = str::from_utf8(stem).ok().and_then(|stem| percent_decode_str(stem).decode_utf8().ok());
-        let id = id.with_context(|| format!("the name of {} is not UTF-8", path.display()))?.into_owned();
+        let id = campaign_id(&path)?;
         let file = read_file(id.clone(), path)?;
         if let Some(other) = files.get(&id) {
             bail!("{} and {} define the same campaign; hint: remove one", other.path.display(), file.path.display());
@@ -54,8 +54,15 @@ pub(super) fn read_all(dir: &Path) -> anyhow::Result<Vec<CampaignFile>> {
     Ok(files.into_values().collect())
 }
 
-/// Reads a file. Its definition has neither `paused`, which a PUT rejects, nor `again`, which would repeat the campaign
-/// with every later edit.
+/// Returns the ID in a file's name.
+pub(super) fn campaign_id(path: &Path) -> anyhow::Result<String> {
+    let stem = path.file_stem().unwrap_or_default().as_encoded_bytes();
+    let id = str::from_utf8(stem).ok().and_then(|stem| percent_decode_str(stem).decode_utf8().ok());
+    Ok(id.with_context(|| format!("the name of {} is not UTF-8", path.display()))?.into_owned())
+}
+
+/// Reads a file. Its definition lacks `paused` and `ended`, which a PUT rejects, and `again`, which would repeat the
+/// campaign with every later edit.
 fn read_file(id: String, path: PathBuf) -> anyhow::Result<CampaignFile> {
     let fields = serde_json::from_str::<BTreeMap<String, Box<RawValue>>>(read_json(&path)?.get());
     let mut fields = fields.ok().with_context(|| format!("{} is not a JSON object", path.display()))?;
@@ -68,15 +75,38 @@ fn read_file(id: String, path: PathBuf) -> anyhow::Result<CampaignFile> {
         Some("true") => true,
         Some(_) => bail!("{}: `paused` must be true or false", path.display()),
     };
-    Ok(CampaignFile { id, path, definition: to_raw_value(&fields)?, is_paused })
+    let has_ended = match fields.remove("ended").as_deref().map(RawValue::get) {
+        None => false,
+        Some("true") => true,
+        Some(_) => bail!("{}: `ended` can only be true; hint: remove the field", path.display()),
+    };
+    Ok(CampaignFile { id, path, definition: to_raw_value(&fields)?, is_paused, has_ended })
 }
 
 /// Writes a campaign's file. That of a paused campaign starts with `"paused": true`.
 pub(super) fn write_definition(path: &Path, definition: &RawValue, is_paused: bool) -> anyhow::Result<()> {
     let mut text = indented(definition) + "\n";
     if is_paused {
-        text = text.replacen('{', "{\n  \"paused\": true,", 1);
+        text = with_flag(&text, "paused");
     }
+    write(path, &text)
+}
+
+/// Adds `"ended": true` to a file that lacks it. The rest of its text stays, because a user may have written it.
+pub(super) fn mark_as_ended(id: &str, path: &Path) -> anyhow::Result<()> {
+    if read_file(id.to_owned(), path.to_owned())?.has_ended {
+        return Ok(());
+    }
+    let text = encoding::decode(&contents(path)?)?;
+    write(path, &with_flag(&text, "ended"))
+}
+
+/// Inserts a field that is `true` at the start of a JSON object.
+fn with_flag(object: &str, name: &str) -> String {
+    object.replacen('{', &format!("{{\n  \"{name}\": true,"), 1)
+}
+
+fn write(path: &Path, text: &str) -> anyhow::Result<()> {
     std::fs::write(path, text).with_context(|| format!("cannot write {}", path.display()))
 }
 

@@ -21,6 +21,8 @@ const DELETED: &str =
     "the campaign was deleted, and creating it again would offer it to all its users again; hint: remove the file, or pass --restart";
 const ENDED: &str = "the campaign has ended, and the file differs from it; hint: remove the file, or rename it to create a new campaign; \
     --restart works only if the file raises the `ends_at` or `stop_after` that has ended it";
+const ENDED_AT_SOURCE: &str =
+    "the campaign has ended or was deleted where it was exported from; hint: remove the file, or its `ended` field to apply it";
 const LAUNCHED: &str = "the campaign was launched, but its file is a draft; hint: remove the file's `draft` field";
 const PAUSED: &str = "the campaign was paused when it was exported, but users would get this version; \
     hint: remove the file or its `paused` field, or pass --ignore-paused";
@@ -60,7 +62,7 @@ pub(super) enum Action {
     Create,
     Update,
     Unchanged,
-    /// The campaign was launched, ended or deleted, and stays so. The other files are applied.
+    /// The file is outdated, because its campaign was launched, ended or deleted. The other files are applied.
     Skip,
     /// No file is applied.
     Conflict,
@@ -94,6 +96,9 @@ pub(super) struct Planner<'a> {
 
 impl Planner<'_> {
     pub(super) async fn step(&self, file: &CampaignFile) -> Result<Step, ApiError> {
+        if file.has_ended {
+            return Ok(Step::skip(file, ENDED_AT_SOURCE));
+        }
         for _ in 1..ATTEMPTS_MAX {
             match self.compare(file).await {
                 Err(error) if is_outdated(&error) => {}

@@ -1,4 +1,4 @@
-//! `engage campaign apply` undoes nothing that was done by hand, and starts nothing that was paused.
+//! `engage campaign apply` undoes nothing that was done by hand, and starts nothing that was paused or has ended.
 
 use std::path::PathBuf;
 
@@ -164,6 +164,33 @@ fn paused_campaign_starts_elsewhere_only_with_the_flag() {
 
     campaign(&staging, &["export", checkout.dir(), "--paused"]);
     assert!(std::fs::read_to_string(checkout.file("unfinished")).unwrap().starts_with("{\n  \"paused\": true,\n  \"audience\""));
+}
+
+#[test]
+fn file_of_an_ended_campaign_starts_nothing_elsewhere() {
+    let (staging, production, checkout) = (dedicated(&[]), dedicated(&[]), Checkout::new());
+    for id in ["deleted", "ended", "running"] {
+        campaign(&staging, &["put", id, "--payload", "1", "--everyone"]);
+    }
+    campaign(&staging, &["export", checkout.dir()]);
+    campaign(&staging, &["delete", "deleted"]);
+    campaign(&staging, &["end", "ended"]);
+    for id in ["ended", "new"] {
+        checkout.write(id, 2, json!({}));
+    }
+    let read = |id: &str| std::fs::read_to_string(checkout.file(id)).unwrap();
+    let by_hand = read("new");
+
+    campaign(&staging, &["export", checkout.dir(), "ended"]);
+    assert!(!read("deleted").contains("ended"));
+    campaign(&staging, &["export", checkout.dir()]);
+    assert_eq!(read("ended"), by_hand.replacen('{', "{\n  \"ended\": true,", 1));
+    assert_eq!(read("new"), by_hand);
+    assert_eq!(checkout.apply(&production, &[]), "deleted: skipped\nended: skipped\nnew: created\nrunning: created\n");
+
+    campaign(&staging, &["put", "deleted", "--payload", "3", "--everyone"]);
+    campaign(&staging, &["export", checkout.dir()]);
+    assert_eq!(checkout.apply(&production, &["deleted"]), "deleted: created\n");
 }
 
 #[test]

@@ -27,8 +27,8 @@ export async function readCampaignFile(file: File): Promise<Definition> {
   try {
     const value = parseWrittenJson(await readTextFile(file, FILE_BYTES_MAX), REPEATED_KEY_FIX);
     if (isObject(value) && isObject(value.engagement)) {
-      // An upload never launches, pauses or resumes a campaign.
-      const { paused, ...definition } = value;
+      // An upload never launches, pauses, resumes or ends a campaign.
+      const { paused, ended, ...definition } = value;
       return definition as Definition;
     }
   } catch (error) {
