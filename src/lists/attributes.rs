@@ -9,13 +9,12 @@ use std::fmt;
 use serde::{Serialize, Serializer};
 use serde_json::Number;
 
-use super::file_end::FileEnd;
 use super::rows::Row;
 use super::{List, ListError, Rejection, Report, Table, User, UserRow, quoted};
 use crate::ledger::targeting::attributes::{NAME_MAX_BYTES, is_name};
 
 /// Returns the users whose rows can be stored, and the others.
-pub(super) fn read(table: &Table, end: FileEnd, report: &mut Report) -> Result<(Vec<UserRow>, Vec<Rejection>), ListError> {
+pub(super) fn read(table: &Table, report: &mut Report) -> Result<(Vec<UserRow>, Vec<Rejection>), ListError> {
     check_header(table, report).map_err(ListError::Invalid)?;
     let mut first_rows: HashMap<&str, usize> = HashMap::with_capacity(table.rows.len());
     let mut user_rows = Vec::new();
@@ -26,7 +25,7 @@ pub(super) fn read(table: &Table, end: FileEnd, report: &mut Report) -> Result<(
         if first == index {
             user_rows.push(UserRow { row: index, at: None });
         }
-        if let Some(detail) = fault(table, row, &table.rows[first], end) {
+        if let Some(detail) = fault(table, row, &table.rows[first]) {
             rejected.entry(first).or_insert_with(|| Rejection { user: table.id(row).to_owned(), detail });
         }
     }
@@ -60,12 +59,10 @@ fn other_headings(table: &Table) -> impl Iterator<Item = (usize, &str)> {
 }
 
 /// Returns why a row cannot be stored. `first` is the first row with its ID.
-fn fault(table: &Table, row: &Row, first: &Row, end: FileEnd) -> Option<String> {
+fn fault(table: &Table, row: &Row, first: &Row) -> Option<String> {
     let line = row.line;
     if row.cells.len() > table.header.len() {
         Some(format!("line {line} has more cells than the header; hint: put a cell that contains {:?} in quotes", table.delimiter))
-    } else if end == (FileEnd::Short { line }) {
-        Some(format!("the file ends in the middle of line {line}"))
     } else if line != first.line && !row.trimmed().eq(first.trimmed()) {
         Some(format!("lines {} and {line} have different values for this user; hint: keep only one", first.line))
     } else {
@@ -245,11 +242,11 @@ mod tests {
     }
 
     #[test]
-    fn shifted_conflicting_and_cut_rows_are_rejected() {
-        let file = "user_id,company,seats\nu1,Acme, Inc.,3\nu2,Globex,4\nu3,Initech,5\nu2,Globex,4\nu3,Initech,6\nu4,Hooli\nu5,Hoo";
+    fn shifted_and_conflicting_rows_are_rejected() {
+        let file = "user_id,company,seats\nu1,Acme, Inc.,3\nu2,Globex,4\nu3,Initech,5\nu2,Globex,4\nu4,Hooli\nu3,Initech,6\n";
         let (users, rejected) = import(file, &[]);
         assert_eq!(users, json!({"u2": {"company": "Globex", "seats": 4}, "u4": {"company": "Hooli"}}));
-        assert_eq!(rejected, ["u1", "u3", "u5"]);
+        assert_eq!(rejected, ["u1", "u3"]);
         assert_eq!(import("user_id,company,seats\nu1,Acme,", &[]).0, json!({"u1": {"company": "Acme"}}));
     }
 

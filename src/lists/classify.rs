@@ -2,7 +2,7 @@
 
 use super::layout::{Layout, is_own_export, typical_width};
 use super::rows::Row;
-use super::{cells, headings, ids};
+use super::{UnclearRows, cells, headings, ids};
 
 /// The longest run of rows at the top or the bottom that can be titles or notes. A longer run is data.
 const MARGIN_ROWS_MAX: usize = 10;
@@ -18,6 +18,26 @@ pub(super) enum RowKind {
     Skipped(&'static str),
     /// Possibly not a user, for the given reason.
     Unclear(&'static str),
+}
+
+impl RowKind {
+    /// Returns whether the row is read as a user, given the answer about unclear rows.
+    pub(super) fn is_user(self, unclear_rows: Option<UnclearRows>) -> bool {
+        match self {
+            RowKind::User => true,
+            RowKind::Skipped(_) => false,
+            RowKind::Unclear(_) => unclear_rows != Some(UnclearRows::Skip),
+        }
+    }
+
+    /// Returns whether the row is left out, although it may stand for a user.
+    pub(super) fn is_doubtful(self, unclear_rows: Option<UnclearRows>) -> bool {
+        match self {
+            RowKind::User | RowKind::Unclear(TITLE_OR_HEADER) => false,
+            RowKind::Skipped(reason) => reason == NO_ID,
+            RowKind::Unclear(_) => !self.is_user(unclear_rows),
+        }
+    }
 }
 
 /// The features that the sampled IDs have in common.

@@ -13,7 +13,7 @@
 //! | The rows with the values that the user has chosen | `filter` |
 //! | Who finished a campaign, and when | `finished` |
 //! | The users' attributes, and their types | `attributes` |
-//! | Signs that the file was cut off | `file_end` |
+//! | Signs that the file was cut off | `file_end`, `footer` |
 //! | The IDs that the cluster knows | `known` |
 
 mod question;
@@ -30,6 +30,7 @@ mod filter;
 mod finished;
 pub(crate) mod attributes;
 mod file_end;
+mod footer;
 pub(crate) mod known;
 #[cfg(test)]
 mod tests;
@@ -37,7 +38,6 @@ mod tests;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use self::file_end::FileEnd;
 pub(crate) use self::finished::DateOrder;
 pub(crate) use self::question::{Answers, ListError, Question, Topic, UnclearRows};
 use self::rows::Row;
@@ -68,7 +68,6 @@ pub(crate) struct List {
     /// The rows without a valid date, or without usable attributes.
     pub rejected: Vec<Rejection>,
     pub report: Report,
-    end: FileEnd,
 }
 
 /// A user's place in the table, and their finish time.
@@ -110,21 +109,23 @@ pub(crate) fn read(bytes: &[u8], purpose: Purpose, answers: &Answers, limits: Si
     let text = Text::decode(bytes, answers.encoding)?;
     let mut report = Report::default();
     let mut table = table::read(&text, answers, limits, &mut report)?;
-    let end = FileEnd::of(&text, &table);
     if matches!(purpose, Purpose::Merge | Purpose::Attributes) {
         table.check_all_cells(&text)?;
     }
     filter::select_rows(&mut table, &text, &answers.filters, &mut report)?;
     let (user_rows, rejected) = match purpose {
         Purpose::Finished { now_ms } if !table.rows.is_empty() => finished::read(&table, &text, answers, now_ms, &mut report)?,
-        Purpose::Attributes => attributes::read(&table, end, &mut report)?,
+        Purpose::Attributes => attributes::read(&table, &mut report)?,
         _ => (table.distinct_users(), Vec::new()),
     };
     let duplicate_count = table.rows.len() - user_rows.len() - rejected.len();
     if duplicate_count > 0 {
         report.notes.push(format!("ignored {}", count(duplicate_count as u64, "duplicate")));
     }
-    let mut list = List { table, user_rows, rejected, report, end };
+    let mut list = List { table, user_rows, rejected, report };
+    if purpose == Purpose::Attributes {
+        list.check_last_row().map_err(ListError::Invalid)?;
+    }
     list.report.notes.insert(0, list.summary());
     Ok(list)
 }

@@ -36,6 +36,8 @@ pub(super) struct Row {
     pub line: usize,
     /// The unquoted cells, without blank ones at the end.
     pub cells: Box<[SmolStr]>,
+    /// The number of cells in the file, including blank ones at the end.
+    pub written_count: usize,
 }
 
 impl Row {
@@ -83,7 +85,11 @@ pub(super) fn parse(text: &str, limits: SizeLimits) -> Result<(Vec<Row>, u8), Li
         Some(delimiter) => (delimiter, &text[first_line.len()..]),
         None => (detected_delimiter(text), text),
     };
-    let table = without_spaces_before_quotes(table, delimiter);
+    let mut table = without_spaces_before_quotes(table, delimiter);
+    // `has_unclosed_quote` needs a line break after the last line too.
+    if !table.ends_with('\n') {
+        table.push('\n');
+    }
     let mut reader = ReaderBuilder::new().delimiter(delimiter).has_headers(false).flexible(true).from_reader(table.as_bytes());
     let (mut rows, mut record) = (Vec::new(), StringRecord::new());
     let (mut start, mut line, mut cell_count) = (0, 1, 0);
@@ -92,7 +98,7 @@ pub(super) fn parse(text: &str, limits: SizeLimits) -> Result<(Vec<Row>, u8), Li
         let source = &table[start..end];
         let first_line = line + source.bytes().take_while(|byte| *byte == b'\n').count();
         if has_unclosed_quote(&record, source) {
-            let hint = "close it, and write a quote inside a cell as \"\"";
+            let hint = "check that the file is complete, and write a quote inside a cell as \"\"";
             return Err(ListError::Invalid(format!("line {first_line} has an unclosed quote; hint: {hint}")));
         }
         let width = record.len() - record.iter().rev().take_while(|cell| cells::trim(cell).is_empty()).count();
@@ -100,7 +106,7 @@ pub(super) fn parse(text: &str, limits: SizeLimits) -> Result<(Vec<Row>, u8), Li
             cell_count += width;
             limits.check(rows.len() + 1, cell_count)?;
             let cells = record.iter().take(width).map(|cell| SmolStr::new(cells::without_text_formula(cell))).collect();
-            rows.push(Row { line: first_line, cells });
+            rows.push(Row { line: first_line, cells, written_count: record.len() });
         }
         line += source.matches('\n').count();
         start = end;

@@ -4,12 +4,13 @@ use std::collections::HashSet;
 
 use smol_str::SmolStr;
 
-use super::classify::{NO_ID, RowKind, TITLE_OR_HEADER, classify};
+use super::classify::{RowKind, TITLE_OR_HEADER, classify};
+use super::file_end::FileEnd;
 use super::layout::{self, EVERY_COLUMN, Layout, is_own_export};
 use super::question::Choice;
 use super::rows::{self, Row, SizeLimits};
 use super::text::Text;
-use super::{Answers, ListError, Question, Report, Topic, UnclearRows, UserRow, cells, count, headings, ids, quoted};
+use super::{Answers, ListError, Question, Report, Topic, UserRow, cells, count, footer, headings, ids, quoted};
 
 /// How many skipped or unclear rows a message shows.
 const SHOWN_ROWS_MAX: usize = 10;
@@ -35,6 +36,7 @@ pub(crate) struct Table {
     pub(super) header_line: Option<usize>,
     /// Describes where the IDs are, such as `column 2 ("user_id")`.
     pub(super) source: String,
+    pub(super) end: FileEnd,
 }
 
 impl Table {
@@ -50,6 +52,7 @@ impl Table {
             doubtful_line: None,
             header_line: None,
             source: "the list".to_owned(),
+            end: FileEnd::LineBreak,
         }
     }
 
@@ -109,11 +112,7 @@ pub(super) fn read(text: &Text<'_>, answers: &Answers, limits: SizeLimits, repor
     clean_cells(&mut rows, layout);
 
     let kinds = classify(&rows, layout);
-    let is_user = |kind: RowKind| match kind {
-        RowKind::User => true,
-        RowKind::Skipped(_) => false,
-        RowKind::Unclear(_) => answers.unclear_rows != Some(UnclearRows::Skip),
-    };
+    let is_user = |kind: RowKind| kind.is_user(answers.unclear_rows);
     for (row, _) in rows.iter().zip(&kinds).filter(|(_, kind)| is_user(**kind)) {
         check_id(row, layout.column, text)?;
     }
@@ -122,6 +121,7 @@ pub(super) fn read(text: &Text<'_>, answers: &Answers, limits: SizeLimits, repor
         let choices = vec![Choice::new("skip", "Leave them out"), Choice::new("keep", "Use them as they are written")];
         return Err(Question::new(Topic::UnclearRows, format!("cannot tell whether these rows are users:{unclear}"), choices).into());
     }
+    footer::check_row_counts(&rows, &kinds, answers.unclear_rows)?;
     let (skipped_count, skipped) = list_rows(&rows, &kinds, |kind| !is_user(kind));
     // A header alone needs no mention.
     if skipped_count > usize::from(layout.header.is_some()) {
@@ -133,20 +133,16 @@ pub(super) fn read(text: &Text<'_>, answers: &Answers, limits: SizeLimits, repor
     let unknown_header = unknown_header.filter(|index| rows[*index].filled().count() >= layout::typical_width(&rows).max(2));
     let header = layout.header.or(unknown_header).map(|index| &rows[index]);
     let width = rows.iter().zip(&kinds).filter(|(_, kind)| is_user(**kind)).map(|(row, _)| row.cells.len()).max().unwrap_or(0);
-    let is_doubtful = |kind: RowKind| match kind {
-        RowKind::User | RowKind::Unclear(TITLE_OR_HEADER) => false,
-        RowKind::Skipped(reason) => reason == NO_ID,
-        RowKind::Unclear(_) => !is_user(kind),
-    };
     let mut table = Table {
         names: column_names(header, layout.column, width),
         id_column: layout.column,
         delimiter: char::from(delimiter),
         rows: Vec::new(),
         header: header.into_iter().flat_map(Row::trimmed).map(str::to_owned).collect(),
-        doubtful_line: rows.iter().zip(&kinds).find(|(_, kind)| is_doubtful(**kind)).map(|(row, _)| row.line),
+        doubtful_line: rows.iter().zip(&kinds).find(|(_, kind)| kind.is_doubtful(answers.unclear_rows)).map(|(row, _)| row.line),
         header_line: header.map(|row| row.line),
         source: if is_every_cell { "every cell".to_owned() } else { describe_column(header, layout.column) },
+        end: FileEnd::of(text, &rows, &kinds, header, answers.unclear_rows),
     };
     table.rows = rows.into_iter().zip(kinds).filter(|(_, kind)| is_user(*kind)).map(|(row, _)| row).collect();
     report.notes.extend(note_on_first_id(&table));
@@ -164,7 +160,8 @@ fn is_line_of_ids(rows: &[Row]) -> bool {
 fn one_row_per_cell(rows: &[Row], limits: SizeLimits) -> Result<Vec<Row>, ListError> {
     let cell_count = rows.iter().flat_map(Row::filled).count();
     limits.check(cell_count, cell_count)?;
-    Ok(rows.iter().flat_map(|row| row.filled().map(|cell| Row { line: row.line, cells: Box::new([SmolStr::new(cell)]) })).collect())
+    let new_row = |line: usize, cell: &str| Row { line, cells: Box::new([SmolStr::new(cell)]), written_count: 1 };
+    Ok(rows.iter().flat_map(|row| row.filled().map(move |cell| new_row(row.line, cell))).collect())
 }
 
 fn find_layout(rows: &[Row], choice: Option<&str>, text: &Text<'_>, report: &mut Report) -> Result<Layout, ListError> {

@@ -239,3 +239,44 @@ fn file_seems_cut_off_only_with_evidence() {
         assert!(!list(file, &[]).seems_cut_off(&missing), "{file:?}");
     }
 }
+
+#[test]
+fn import_rejects_a_file_that_ends_within_a_row() {
+    for (end, cause) in [("u2,Bolt", "too few cells"), ("u2,\"Bolt, Inc.\"\n", "too few cells"), ("u2,Bolt,\"pr", "unclosed quote")] {
+        let message = error(read_for(Purpose::Attributes, format!("user_id,company,plan\nu1,Acme,pro\n{end}"), &[]));
+        assert!(message.contains("line 3") && message.contains(cause), "{end:?}: {message}");
+    }
+    for end in ["u2,Bolt,pro", "u2,,", "u2,Bolt,\"pro\"", "u2,Bolt,\"pro\nplus\"", "u2,Bolt,pro\n(2 rows)"] {
+        let file = format!("user_id,company,plan\nu1,Acme,pro\n{end}");
+        assert_eq!(read_for(Purpose::Attributes, file, &[]).unwrap().ids(), ["u1", "u2"], "{end:?}");
+    }
+}
+
+#[test]
+fn last_row_is_short_also_without_its_id_or_a_header() {
+    for file in ["name,user_id\nAnn,u1\nBo", "u1,Ann\nu2,Bob\nu3"] {
+        assert!(list(file, &[]).check_last_row().is_err(), "{file:?}");
+    }
+    for file in ["name,user_id\nAnn,u1\nExported today\n", "u1\nu2"] {
+        assert_eq!(list(file, &[]).check_last_row(), Ok(()), "{file:?}");
+    }
+}
+
+#[test]
+fn footer_must_match_the_rows() {
+    let output = |rows: &str| format!(" user_id\n---------\n{rows}");
+    let complete = output(" u1\n u2\n(2 rows)\n\n");
+    for (file, cause) in [
+        (output(" u1\n u2\n(6 rows)\n"), "does not match the 2 rows above it"),
+        (output(" u3\n") + &complete, "does not match the 3 rows above it"),
+        (complete.clone() + &output(" u3\n"), "does not count the 1 row below it"),
+    ] {
+        let message = error(read_for(Purpose::Ids, &file, &[]));
+        assert!(message.contains(cause), "{file:?}: {message}");
+    }
+    // A blank line is a row whose ID is NULL.
+    for file in [complete.repeat(2), output(" u1\n \n u2\n u1\n(4 rows)\n"), "name|user_id\nAnn|u1\nCid|\nBob|u2\n(3 rows)".to_owned()] {
+        assert_eq!(list(&file, &[]).ids(), ["u1", "u2"], "{file:?}");
+    }
+    assert!(list(output("(0 rows)\n"), &[]).ids().is_empty());
+}
