@@ -1,7 +1,8 @@
 //! Reads the columns beside the IDs as attributes.
 //!
 //! A column has one type, so that a condition compares all users alike. It is numeric or boolean only if all its values
-//! are: one postcode such as `00123` keeps the whole column text.
+//! are: one postcode such as `00123` or one version such as `2.10` keeps the whole column text. Conditions compare
+//! numeric text as numbers, so a price such as `19.90` still works with `$gt`.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fmt;
@@ -12,6 +13,9 @@ use serde_json::Number;
 use super::rows::Row;
 use super::{List, ListError, Rejection, Report, Table, User, UserRow, quoted};
 use crate::ledger::targeting::attributes::{NAME_MAX_BYTES, is_name};
+
+/// A number with more digits may change in a 64-bit float, and so in JavaScript.
+const DIGITS_MAX: usize = 15;
 
 /// Returns the users whose rows can be stored, and the others.
 pub(super) fn read(table: &Table, report: &mut Report) -> Result<(Vec<UserRow>, Vec<Rejection>), ListError> {
@@ -83,6 +87,8 @@ enum Kind {
     Boolean,
     Number,
     Text,
+    /// Text in which every value is `t`, or every value is `f`. It may be a boolean of PostgreSQL, or a code.
+    LoneLetter,
 }
 
 impl fmt::Display for AttributeColumn<'_> {
@@ -91,6 +97,7 @@ impl fmt::Display for AttributeColumn<'_> {
             Kind::Boolean => "boolean",
             Kind::Number => "number",
             Kind::Text => "text",
+            Kind::LoneLetter => "text, because a column with only t or only f may hold letters; hint: export a boolean as true or false",
         };
         write!(formatter, "{} ({kind})", quoted(self.name))
     }
@@ -116,6 +123,9 @@ impl List {
             Kind::Text
         } else if values().all(|cell| parse_boolean(cell).is_some()) {
             Kind::Boolean
+        } else if values().all(|cell| parse_postgres_boolean(cell).is_some()) {
+            let has_both = values().any(|cell| cell == "t") && values().any(|cell| cell == "f");
+            if has_both { Kind::Boolean } else { Kind::LoneLetter }
         } else if values().all(|cell| parse_number(cell).is_some()) {
             Kind::Number
         } else {
@@ -139,10 +149,20 @@ fn parse_boolean(cell: &str) -> Option<bool> {
     }
 }
 
-/// Reads a number as JSON writes it, so `00123` and `+4930123` are none. Nor is an integer that would lose digits.
+fn parse_postgres_boolean(cell: &str) -> Option<bool> {
+    match cell {
+        "t" => Some(true),
+        "f" => Some(false),
+        _ => None,
+    }
+}
+
+/// Reads a number that is written the same way after it was stored. JSON's syntax already excludes `007` and `+49170`.
 fn parse_number(cell: &str) -> Option<Number> {
-    let is_too_long = !cell.contains(['.', 'e', 'E']) && cell.parse::<i64>().is_err();
-    if is_too_long { None } else { cell.parse().ok() }
+    let has_trailing_zero = cell.contains('.') && cell.ends_with('0');
+    let is_too_long = cell.bytes().filter(u8::is_ascii_digit).count() > DIGITS_MAX;
+    let would_change = has_trailing_zero || is_too_long || cell.contains(['e', 'E']) || cell == "-0";
+    if would_change { None } else { cell.parse().ok() }
 }
 
 /// One user's attributes. They serialize as a JSON object, without the empty cells.
@@ -184,9 +204,9 @@ impl Serialize for Attributes<'_> {
 impl<'a> TypedCell<'a> {
     fn new(kind: Kind, cell: &'a str) -> TypedCell<'a> {
         let typed = match kind {
-            Kind::Boolean => parse_boolean(cell).map(TypedCell::Boolean),
+            Kind::Boolean => parse_boolean(cell).or_else(|| parse_postgres_boolean(cell)).map(TypedCell::Boolean),
             Kind::Number => parse_number(cell).map(TypedCell::Number),
-            Kind::Text => None,
+            Kind::Text | Kind::LoneLetter => None,
         };
         typed.unwrap_or(TypedCell::Text(cell))
     }
@@ -212,11 +232,19 @@ mod tests {
     fn column_has_a_type_only_if_all_values_do() {
         let cases = [
             (["12", "-0.5"], json!([12, -0.5])),
-            (["9223372036854775807", "1e3"], json!([i64::MAX, 1000.0])),
+            (["999999999999999", "100"], json!([999_999_999_999_999_u64, 100])),
+            (["0", "19.9"], json!([0, 19.9])),
+            (["2.10", "2.9"], json!(["2.10", "2.9"])),
+            (["2.0", "3"], json!(["2.0", "3"])),
+            (["1e5", "1"], json!(["1e5", "1"])),
+            (["t", "f"], json!([true, false])),
+            (["f", "f"], json!(["f", "f"])),
+            (["f", "m"], json!(["f", "m"])),
+            (["T", "F"], json!(["T", "F"])),
             (["TRUE", "false"], json!([true, false])),
             (["00123", "90210"], json!(["00123", "90210"])),
             (["+4930123", "4930124"], json!(["+4930123", "4930124"])),
-            (["12345678901234567890", "1"], json!(["12345678901234567890", "1"])),
+            (["9007199254740993", "1"], json!(["9007199254740993", "1"])),
             (["7", "7b"], json!(["7", "7b"])),
             (["true", "1"], json!(["true", "1"])),
             (["NaN", "1e999"], json!(["NaN", "1e999"])),
@@ -228,6 +256,14 @@ mod tests {
     }
 
     #[test]
+    fn only_a_lone_t_or_f_is_explained() {
+        let list = read_for(Purpose::Attributes, "user_id,admin,size\nu1,f,t\nu2,f,f\nu3,f,m\n", &[]).unwrap();
+        let columns = list.attribute_columns(&[]).unwrap();
+        assert!(columns[0].to_string().contains("only t or only f"));
+        assert_eq!(columns[1].to_string(), r#""size" (text)"#);
+    }
+
+    #[test]
     fn null_of_a_database_is_an_empty_cell() {
         let (users, _) = import("user_id,name,seats\nu1,Null,12\nu2,NULL,\\N\nu3,Lee,NULL\n", &[]);
         assert_eq!(users, json!({"u1": {"name": "Null", "seats": 12}, "u2": {}, "u3": {"name": "Lee"}}));
@@ -235,9 +271,9 @@ mod tests {
 
     #[test]
     fn named_column_stays_text_and_unnamed_one_is_ignored() {
-        let file = ",user_id,version,seats\n0,u1,1.10,3\n1,u2,1.9,4\n";
+        let file = ",user_id,version,seats\n0,u1,1.8,3\n1,u2,1.9,4\n";
         let (users, _) = import(file, &["version".to_owned()]);
-        assert_eq!(users, json!({"u1": {"version": "1.10", "seats": 3}, "u2": {"version": "1.9", "seats": 4}}));
+        assert_eq!(users, json!({"u1": {"version": "1.8", "seats": 3}, "u2": {"version": "1.9", "seats": 4}}));
         assert!(read_for(Purpose::Attributes, file, &[]).unwrap().attribute_columns(&["Version".to_owned()]).is_err());
     }
 

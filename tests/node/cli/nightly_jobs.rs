@@ -121,8 +121,8 @@ async fn import_stores_typed_columns_and_leaves_empty_cells_alone() {
     assert_eq!(import(&table, &[]).stdout, "0 users updated, 2 unchanged\n");
     assert_eq!(attributes(&bob).await, json!({"zip": "90210", "beta": false}));
 
-    import(&format!("user_id,seats,version\n{ann},,1.10\n"), &["--text", "version"]).succeeds();
-    assert_eq!(attributes(&ann).await, json!({"zip": "00123", "seats": 12, "beta": true, "version": "1.10"}));
+    import(&format!("user_id,seats,version,room\n{ann},,1.10,7\n"), &["--text", "room"]).succeeds();
+    assert_eq!(attributes(&ann).await, json!({"zip": "00123", "seats": 12, "beta": true, "version": "1.10", "room": "7"}));
 }
 
 #[tokio::test]
