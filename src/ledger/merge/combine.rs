@@ -92,11 +92,16 @@ fn record_meets_record(user: &mut User, context: &mut Context<'_>, record: &mut 
         user.remove_record(context, &own);
         extend_record(record, own.times.closes_at);
         record.inherit_data(&own);
+        if own.is_early_withdrawal() && !record.is_of_campaign {
+            record.fingerprint = own.fingerprint;
+        }
         user.add_record_alias(context, &own, record.window);
         return SourceCopy::Keep;
     } else if record.scope == Scope::Device {
         // The source's spread may be the one that continues, and must not reach this device again.
         keep_record(user, context, record.clone());
+    } else if record.is_early_withdrawal() {
+        user.mark_withdrawn_early(context, &own, record.times.closes_at);
     } else if !record.is_of_campaign && (record.is_prolonged() || own.is_prolonged()) {
         user.prolong_record(context, &own, record.times.closes_at);
     }

@@ -87,8 +87,9 @@ impl User {
     pub(crate) fn prolong_record(&mut self, context: &Context<'_>, record: &Settled, until: LedgerTime) {
         if record.scope == Scope::User && !record.is_of_campaign && record.times.closes_at < until {
             let times = Times { closes_at: until, ..record.times };
+            let fingerprint = if record.is_prolonged() { record.fingerprint } else { PROLONGED };
             self.remove_record(context, record);
-            self.store_record(&Settled { fingerprint: PROLONGED, times, ..record.clone() }, context);
+            self.store_record(&Settled { fingerprint, times, ..record.clone() }, context);
         }
     }
 

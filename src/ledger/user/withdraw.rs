@@ -4,7 +4,7 @@
 //! delivery, which makes that publish a duplicate. No outcome is reported, because nothing was published.
 
 use super::state::SETTLED_BYTES;
-use super::state::settled::{PROLONGED, Times};
+use super::state::settled::{Times, WITHDRAWN_EARLY};
 use super::{Context, Ending, OutcomeSubject, Settled, User};
 use crate::ledger::hooks;
 use crate::ledger::model::reply::{EndState, ExceededLimit};
@@ -45,10 +45,19 @@ impl User {
         let until = context.at.plus(context.settings.window_length);
         match self.newest_record(id) {
             // The delivery may have had a short window, and a retry of its publish may still arrive.
-            Some(record) if record.scope == Scope::User => self.prolong_record(context, &record, until),
+            Some(record) if record.scope == Scope::User => self.mark_withdrawn_early(context, &record, until),
             _ => self.record_withdrawal(context, id, until)?,
         }
         Ok(end.unwrap_or(EndState { state: State::Withdrawn, reason: Some(Reason::Publisher), step: 0 }))
+    }
+
+    /// Marks a user-scoped record as withdrawn before the publish, at least until `until`. It keeps its state.
+    pub(crate) fn mark_withdrawn_early(&mut self, context: &Context<'_>, record: &Settled, until: LedgerTime) {
+        if !record.is_of_campaign {
+            let times = Times { closes_at: record.times.closes_at.max(until), ..record.times };
+            self.remove_record(context, record);
+            self.store_record(&Settled { fingerprint: WITHDRAWN_EARLY, times, ..record.clone() }, context);
+        }
     }
 
     /// Stores a record without a delivery, which blocks the ID on all devices until `closes_at`.
@@ -63,7 +72,7 @@ impl User {
             window: context.next_window(),
             device: None,
             sequence: self.last_sequence,
-            fingerprint: PROLONGED,
+            fingerprint: WITHDRAWN_EARLY,
             times: Times { settled_at: context.at, closes_at, may_be_carried: false },
             scope: Scope::User,
             state: State::Withdrawn,

@@ -12,7 +12,7 @@ use engage::ledger::{Command, Reply};
 
 use crate::audience::targeting::{DAY, restart};
 use crate::campaign::campaigns::{nps, put};
-use crate::delivery::merges::{merge, step, user, visitor};
+use crate::delivery::merges::{merge, merge_from, step, user, visitor};
 use crate::harness::*;
 
 const SECOND: u64 = 1_000;
@@ -278,6 +278,60 @@ fn early_withdrawal_outlasts_the_record_of_a_merged_id() {
         assert_eq!(run(&mut harness, &publish), status);
         harness.advance(1);
         assert_eq!(run(&mut harness, &publish), "queued");
+    }
+}
+
+/// Publishes `a`, and lets it expire within its window.
+fn expire(harness: &mut Harness, window_ms: u64) {
+    harness.publish(Engagement { window: Some(ms(window_ms)), ttl: Some(ms(SECOND)), ..engagement("a") });
+    harness.advance(SECOND);
+}
+
+#[test]
+fn early_withdrawal_of_an_expired_delivery_ends_the_copy_of_a_merged_id() {
+    for scope in SCOPES {
+        for window_ms in [MINUTE, 3 * DAY] {
+            for (withdrawn_for, published_to) in [("anon", "ann"), ("ann", "anon")] {
+                let mut harness = Harness::new();
+                harness.user = user(withdrawn_for);
+                expire(&mut harness, window_ms);
+                assert_eq!(withdraw_early(&mut harness, "a"), Ok(State::Expired));
+                harness.user = user(published_to);
+                harness.publish(Engagement { scope, ..job(&harness, 5 * DAY) });
+                restart(&mut harness);
+                merge(&mut harness);
+                assert_eq!(harness.attach("phone"), ["phone: caught up"], "{scope:?} {window_ms} {withdrawn_for}");
+            }
+        }
+    }
+}
+
+#[test]
+fn early_withdrawal_survives_a_merge_with_an_expired_copy() {
+    let mut harness = Harness::new();
+    harness.user = user("ann");
+    expire(&mut harness, 3 * DAY);
+    harness.user = user("anon");
+    withdraw_early(&mut harness, "a").unwrap();
+    harness.user = user("other");
+    harness.publish(engagement("a"));
+    merge(&mut harness);
+    merge_from(&mut harness, "other");
+    assert_eq!(harness.attach("phone"), ["phone: caught up"]);
+}
+
+#[test]
+fn expired_delivery_without_a_withdrawal_leaves_the_copy_of_a_merged_id() {
+    for (expired_for, published_to) in [("anon", "ann"), ("ann", "anon")] {
+        let mut harness = Harness::new();
+        harness.user = user(expired_for);
+        expire(&mut harness, MINUTE);
+        let job = job(&harness, HOUR);
+        assert_eq!(run(&mut harness, &job), "duplicate Expired");
+        harness.user = user(published_to);
+        harness.publish(job);
+        merge(&mut harness);
+        assert!(harness.attach("phone").iter().any(|line| line.starts_with("phone: offer a")), "{expired_for}");
     }
 }
 

@@ -9,9 +9,12 @@ use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::Context;
 use crate::ledger::user::answers::SettledData;
 
-/// The fingerprint of a record that a withdrawal before the publish, or a publish's `expires_at`, has stored or
-/// extended. Any publish counts as a duplicate, and a merge must not shorten that.
+/// The fingerprint of a record that a publish's `expires_at` has extended. Any publish counts as a duplicate, and a
+/// merge must not shorten that.
 pub(crate) const PROLONGED: u64 = u64::MAX;
+/// Like [`PROLONGED`], after a withdrawal before the publish. Whatever its state, the record also ends the copy of a
+/// merged ID.
+pub(crate) const WITHDRAWN_EARLY: u64 = u64::MAX - 1;
 /// The fingerprint of an engagement that had revisions. A publish of any revision counts as a duplicate.
 pub(crate) const REVISED: u64 = 0;
 /// From rule version 13, a direct publish replaces [`REVISED`] with this upper half and the lower half of its own
@@ -26,7 +29,8 @@ pub(crate) fn tag_as_revised(fingerprint: u64) -> u64 {
 
 /// Returns whether a record's fingerprint is that of an engagement that had revisions.
 pub(crate) fn is_revised(fingerprint: u64, version: Version) -> bool {
-    matches!(fingerprint, REVISED | PROLONGED) || version.records_revised_content() && fingerprint == tag_as_revised(fingerprint)
+    matches!(fingerprint, REVISED | PROLONGED | WITHDRAWN_EARLY)
+        || version.records_revised_content() && fingerprint == tag_as_revised(fingerprint)
 }
 
 /// The record of a settled delivery.
@@ -148,17 +152,17 @@ impl Settled {
 
     /// Returns whether the delivery ended with the content of this fingerprint, or `None` if that was not recorded.
     pub(crate) fn has_content(&self, fingerprint: u64) -> Option<bool> {
-        let is_recorded = !matches!(self.fingerprint, REVISED | PROLONGED);
+        let is_recorded = !matches!(self.fingerprint, REVISED | PROLONGED | WITHDRAWN_EARLY);
         is_recorded.then(|| self.fingerprint == fingerprint || self.fingerprint == tag_as_revised(fingerprint))
     }
 
     pub(crate) fn is_prolonged(&self) -> bool {
-        self.fingerprint == PROLONGED
+        matches!(self.fingerprint, PROLONGED | WITHDRAWN_EARLY)
     }
 
-    /// Returns whether this is a withdrawal that also applies to later publishes, whatever their scope.
+    /// Returns whether the publisher has also withdrawn later publishes of this ID, whatever their scope.
     pub(crate) fn is_early_withdrawal(&self) -> bool {
-        self.is_prolonged() && self.state == State::Withdrawn && ends_other_copy(self)
+        self.fingerprint == WITHDRAWN_EARLY
     }
 
     pub(crate) fn standing(&self) -> Standing {
@@ -194,7 +198,7 @@ pub(crate) fn ends_other_copy(record: &Settled) -> bool {
     let is_withdrawn = record.state == State::Withdrawn
         && matches!(record.reason, Some(Reason::Publisher | Reason::ResponseDeleted))
         && !record.is_withdrawn_provisionally();
-    record.state.is_done() || is_withdrawn && !mutant!(MergeBringsBack)
+    record.state.is_done() || (is_withdrawn || record.is_early_withdrawal()) && !mutant!(MergeBringsBack)
 }
 
 pub(crate) fn is_blocking(context: &Context<'_>, record: &Settled) -> bool {
