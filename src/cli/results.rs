@@ -113,7 +113,12 @@ impl Download {
 
     pub(super) async fn users(&self) -> anyhow::Result<()> {
         let media_type = self.media_type()?;
-        self.print(self.target.api(Permission::AnyRole)?.campaign_users(&self.id, media_type).await?).await
+        let api = self.target.api(Permission::AnyRole)?;
+        if api.campaign_status(&self.id).await?.campaign.audience != "listed" {
+            let hint = "`engage campaign show` prints its audience";
+            output::warnings(&[format!("campaign {} does not select its users by a list; hint: {hint}", self.id)]);
+        }
+        self.print(api.campaign_users(&self.id, media_type).await?).await
     }
 
     fn media_type(&self) -> anyhow::Result<&'static str> {

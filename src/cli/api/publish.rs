@@ -110,7 +110,7 @@ impl Publish {
         };
         let result = result.with_context(|| format!("cannot publish {id} to {user}"))?;
         let (warnings, text) = match &result {
-            PublishedUntil::Published(published) => (published.warnings(), sentence(published, id, user)),
+            PublishedUntil::Published(published) => (published.warnings(), sentence(published, id, user, self.expires_at)),
             PublishedUntil::Expired { warnings, .. } => {
                 (warnings.as_slice(), format!("expired: {id} for {user} is not shown, because its time has passed"))
             }
@@ -142,10 +142,11 @@ impl Publish {
     }
 }
 
-fn sentence(published: &Published, id: &str, user: &str) -> String {
+fn sentence(published: &Published, id: &str, user: &str, expires_at: Option<u64>) -> String {
     match published {
         Published::Queued { window, state, closes_at, .. } => {
-            format!("queued: {id} for {user}, in window {window}, {state}, until {}", output::time(*closes_at))
+            let ends_at = expires_at.map_or(*closes_at, |at| at.min(*closes_at));
+            format!("queued: {id} for {user}, in window {window}, {state}, until {}", output::time(ends_at))
         }
         Published::Duplicate { window, state, step, closes_at, .. } => {
             let until = closes_at.map_or_else(|| "forever".to_owned(), |at| format!("until {}", output::time(at)));
@@ -164,6 +165,16 @@ fn word<T: ValueEnum>(choice: Option<T>) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn queued_delivery_lasts_until_the_earlier_of_its_window_and_its_expiry() {
+        const HOUR_MS: u64 = 3_600_000;
+        let queued = r#"{"status": "queued", "user": "ann", "id": "a", "window": "1", "state": "queued", "closes_at": 7200000}"#;
+        let queued: Published = serde_json::from_str(queued).unwrap();
+        for (expires_at, ends_at) in [(None, 2 * HOUR_MS), (Some(HOUR_MS), HOUR_MS), (Some(3 * HOUR_MS), 2 * HOUR_MS)] {
+            assert!(sentence(&queued, "a", "ann", expires_at).ends_with(&format!("until {}", output::time(ends_at))));
+        }
+    }
 
     #[test]
     fn option_values_use_api_names() {

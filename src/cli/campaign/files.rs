@@ -39,6 +39,10 @@ pub(super) fn paths(dir: &Path) -> anyhow::Result<Vec<PathBuf>> {
 
 /// Reads the JSON files of a directory, sorted by campaign ID.
 pub(super) fn read_all(dir: &Path) -> anyhow::Result<Vec<CampaignFile>> {
+    if dir.is_file() {
+        let (file, id) = (escape::line(&dir.display().to_string()), escape::line(&campaign_id(dir)?));
+        bail!("{file} is not a directory; hint: to use only this file, pass its directory and then the ID {id}");
+    }
     let mut files: BTreeMap<String, CampaignFile> = BTreeMap::new();
     for path in paths(dir)? {
         let id = campaign_id(&path)?;

@@ -40,6 +40,7 @@ impl Directory {
         let planned = self.plan(&api, &files).await?;
         let conflict_count = report_conflicts(&planned);
         if conflict_count > 0 {
+            self.print_json(&planned.into_iter().filter(|step| step.action == Action::Conflict).collect::<Vec<_>>())?;
             let count = output::count(conflict_count as u64, "campaign");
             bail!("conflicts in {count}, so nothing was changed; hint: to apply only some files, list their IDs after the directory");
         }
@@ -47,9 +48,18 @@ impl Directory {
         for (file, step) in files.iter().zip(planned) {
             let failed = || format!("cannot apply {}, so `apply` has stopped at this file", file.path.display());
             let step = self.save(&api, file, step).await.with_context(failed)?;
+            if report_conflicts(std::slice::from_ref(&step)) > 0 {
+                steps.push(step);
+                self.print_json(&steps)?;
+                bail!("{}: a conflict arose while `apply` was running", failed());
+            }
             self.show(&step, ["created", "updated", "unchanged", "skipped", "conflict"])?;
             steps.push(step);
         }
+        self.print_json(&steps)
+    }
+
+    fn print_json(&self, steps: &[Step]) -> anyhow::Result<()> {
         if self.options.json { output::json(&steps) } else { Ok(()) }
     }
 
@@ -57,7 +67,11 @@ impl Directory {
     fn files(&self) -> anyhow::Result<Vec<CampaignFile>> {
         let mut files = read_all(&self.dir)?;
         if let Some(id) = self.ids.iter().find(|id| !files.iter().any(|file| file.id == **id)) {
-            bail!("{} has no file for campaign {}; hint: pass the ID without .json", self.dir.display(), escape::line(id));
+            bail!(
+                "{} has no file for campaign {}; hint: pass only the ID, without a directory or .json",
+                self.dir.display(),
+                escape::line(id)
+            );
         }
         files.retain(|file| self.ids.is_empty() || self.ids.contains(&file.id));
         Ok(files)
@@ -87,7 +101,7 @@ impl Directory {
     }
 
     /// Saves a file, and returns the step that was taken. After a concurrent change, such as that of another `apply`,
-    /// the file is compared again.
+    /// the file is compared again, so the step may be a conflict.
     async fn save(&self, api: &Api, file: &CampaignFile, mut step: Step) -> anyhow::Result<Step> {
         for _ in 0..ATTEMPTS_MAX {
             let Some(condition) = &step.save_if else { return Ok(step) };
@@ -97,9 +111,6 @@ impl Directory {
                 Err(error) => return Err(error.into()),
             }
             step = Planner { api, overrides: &self.overrides }.step(file).await?;
-            if report_conflicts(std::slice::from_ref(&step)) > 0 {
-                bail!("a conflict arose while `apply` was running");
-            }
         }
         bail!("the campaign keeps changing; hint: run `apply` again")
     }
@@ -123,9 +134,7 @@ impl Diff {
         let steps = directory.plan(&directory.options.target.api(Permission::AnyRole)?, &directory.files()?).await?;
         steps.iter().try_for_each(|step| directory.show(step, ["to create", "to update", "unchanged", "to skip", "conflict"]))?;
         let conflict_count = report_conflicts(&steps);
-        if directory.options.json {
-            output::json(&steps)?;
-        }
+        directory.print_json(&steps)?;
         if self.check && conflict_count > 0 {
             bail!("`apply` would stop at conflicts in {}", output::count(conflict_count as u64, "campaign"));
         }

@@ -186,7 +186,7 @@ pub async fn engagement(api: web::Data<Api>, request: HttpRequest) -> Result<Htt
     let view = engagement_history::fill_from_outcomes(&api, &current_id, &id, remembered).await?;
     match view.as_ref().and_then(engagement_body) {
         Some(response) => Ok(HttpResponse::Ok().json(response)),
-        None => Err(no_delivery(&user, id.as_str())),
+        None => Err(Problem::new(Code::NotFound, no_delivery(&user, id.as_str()))),
     }
 }
 
@@ -238,7 +238,10 @@ pub async fn withdraw(api: web::Data<Api>, request: HttpRequest) -> Result<HttpR
     };
     match api.call(command).await?.reply {
         Reply::Withdraw(Some(ended)) => Ok(HttpResponse::Ok().json(Withdrawn::from(ended))),
-        Reply::Withdraw(None) => Err(no_delivery(&user, id.as_str())),
+        Reply::Withdraw(None) => {
+            let hint = "if its publish may still arrive, set `before_publish`";
+            Err(Problem::new(Code::NotFound, format!("{}; hint: {hint}", no_delivery(&user, id.as_str()))))
+        }
         Reply::Exceeded(limit) => Err(publish::full(&user, limit)),
         _ => Err(Problem::new(Code::Internal, "unexpected ledger reply to a withdraw")),
     }
@@ -329,6 +332,6 @@ pub(crate) async fn sign_out(api: web::Data<Api>, request: HttpRequest, payload:
     }
 }
 
-fn no_delivery(user: &UserId, id: &str) -> Problem {
-    Problem::new(Code::NotFound, format!("engagement {id:?} of user {user:?} was not found"))
+fn no_delivery(user: &UserId, id: &str) -> String {
+    format!("engagement {id:?} of user {user:?} was not found")
 }

@@ -67,6 +67,14 @@ fn replacement_makes_the_list_equal_to_the_file() {
 }
 
 #[test]
+fn only_a_campaign_without_a_list_gets_a_warning() {
+    let (listed, unlisted) = (campaign_with(&[&fresh("ann")]), fresh("campaign"));
+    engage(&["campaign", "put", &unlisted, "--payload", "1", "--everyone", "--draft"]).succeeds();
+    let is_warned = [listed, unlisted].map(|id| engage(&["campaign", "users", &id]).stderr.contains("does not select its users by a list"));
+    assert_eq!(is_warned, [false, true]);
+}
+
+#[test]
 fn doubtful_file_changes_nothing() {
     let [ann, bob, start_of_cid, dan] = ["ann", "bob", "cid", "dan"].map(fresh);
     let cid = format!("{start_of_cid}0");

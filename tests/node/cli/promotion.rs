@@ -74,6 +74,11 @@ fn hotfix_is_overwritten_only_with_the_flag() {
     checkout.write("added", 1, json!({}));
     checkout.assert_conflict(&node, &["since the last apply", "by admin", "`percent`", "--overwrite"]);
     assert_eq!(status(&node, "news")["percent"], 10);
+    let stopped = try_campaign(&node, &["apply", checkout.dir(), "--json"]);
+    let steps: Vec<Value> = serde_json::from_str(&stopped.stdout).unwrap();
+    assert_eq!((stopped.code, steps.len(), &steps[0]["id"], &steps[0]["action"]), (1, 1, &json!("news"), &json!("conflict")));
+    let one_file = try_campaign(&node, &["apply", checkout.file("added").to_str().unwrap()]).stderr;
+    assert!(one_file.contains("pass its directory and then the ID added"), "{one_file}");
     assert_eq!(campaign(&node, &["diff", checkout.dir()]), "added: to create\nnews: conflict\n  percent: 10 -> null\n");
     assert_eq!(try_campaign(&node, &["diff", checkout.dir(), "news", "--check"]).code, 1);
 

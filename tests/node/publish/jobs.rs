@@ -97,6 +97,7 @@ async fn rust_client_publishes_and_withdraws_jobs() {
     let (api, user) = (client::Api::new(&common().url(), Some(PUBLISH_KEY)).unwrap(), fresh("user"));
     let (job, past) = (Publish::new("x", json!(1)), clock::wall_ms() - MINUTE_MS);
     assert!(matches!(api.publish_until(&user, &job, past).await.unwrap(), PublishedUntil::Expired { .. }));
+    assert!(api.withdraw(&user, "x").await.unwrap_err().to_string().contains("`before_publish`"));
     assert_eq!(api.withdraw_before_publish(&user, "x").await.unwrap().state, "withdrawn");
     assert!(matches!(api.publish_until(&user, &job, past).await.unwrap(), PublishedUntil::Published(Published::Duplicate { .. })));
 }
