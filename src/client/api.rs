@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::answer::{Cluster, ClusterStatus, Deliveries, Outcome, OutcomeDetails, Reader, Timeline, User, Webhook, WithdrawnEnd};
 use super::pieces::{DOWNLOAD_TIMEOUT, Pieces};
-use super::publish::{BulkPublished, ManyItem, Publish, Published, PublishedUntil};
+use super::publish::{BulkPublished, ManyItem, Publish, Published, PublishedOrExpired};
 use super::{ApiError, ClientMessage, Credential, Problem, address};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -95,7 +95,7 @@ impl Api {
     ///
     /// # Errors
     /// See [`Api::publish`].
-    pub async fn publish_until(&self, user: &str, publish: &Publish, expires_at: u64) -> Result<PublishedUntil, ApiError> {
+    pub async fn publish_until(&self, user: &str, publish: &Publish, expires_at: u64) -> Result<PublishedOrExpired, ApiError> {
         #[derive(Serialize)]
         struct Body<'a> {
             #[serde(flatten)]

@@ -78,7 +78,7 @@ pub use members::Copied;
 pub use message::{Bye, Confirm, Notice, Offer, Progress, Received, Refusal, Requested, ServerMessage, Update, Welcome, Window, Withdraw};
 pub use outbox::{Outbox, OutboxFull};
 pub use pieces::Pieces;
-pub use publish::{BulkItem, BulkPublished, IntoPayload, ManyItem, Publish, Published, PublishedUntil};
+pub use publish::{BulkItem, BulkPublished, IntoPayload, ManyItem, Publish, Published, PublishedOrExpired};
 pub use raw::{Answer, Verb};
 pub use response_changes::{ResponseChange, ResponseChanges};
 pub use results::{

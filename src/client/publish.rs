@@ -129,7 +129,7 @@ pub enum Published {
 /// The result of [`super::Api::publish_until`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "status", rename_all = "snake_case")]
-pub enum PublishedUntil {
+pub enum PublishedOrExpired {
     /// The time has passed, so nothing was stored or shown (200).
     Expired {
         user: String,

@@ -7,7 +7,7 @@ use serde_json::value::RawValue;
 use crate::cli::input::{self, DateAs};
 use crate::cli::target::{Permission, Target};
 use crate::cli::{output, value_parsers};
-use crate::client::{self, Published, PublishedUntil};
+use crate::client::{self, Published, PublishedOrExpired};
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct Publish {
@@ -106,12 +106,12 @@ impl Publish {
         let (id, user) = (&self.id, &self.user);
         let result = match self.expires_at {
             Some(expires_at) => api.publish_until(user, &self.body(), expires_at).await,
-            None => api.publish(user, &self.body()).await.map(PublishedUntil::Published),
+            None => api.publish(user, &self.body()).await.map(PublishedOrExpired::Published),
         };
         let result = result.with_context(|| format!("cannot publish {id} to {user}"))?;
         let (warnings, text) = match &result {
-            PublishedUntil::Published(published) => (published.warnings(), sentence(published, id, user, self.expires_at)),
-            PublishedUntil::Expired { warnings, .. } => {
+            PublishedOrExpired::Published(published) => (published.warnings(), sentence(published, id, user, self.expires_at)),
+            PublishedOrExpired::Expired { warnings, .. } => {
                 (warnings.as_slice(), format!("expired: {id} for {user} is not shown, because its time has passed"))
             }
         };

@@ -78,7 +78,7 @@ impl Step {
     }
 
     /// Turns the step into a conflict if there is a reason.
-    fn unless(self, conflicts: Vec<String>) -> Step {
+    fn with_conflicts(self, conflicts: Vec<String>) -> Step {
         if conflicts.is_empty() { self } else { Step { action: Action::Conflict, conflicts, save_if: None, ..self } }
     }
 }
@@ -123,7 +123,7 @@ impl Planner<'_> {
         let after = self.dry_run(file, PutCondition::Missing).await?;
         let conflicts = Vec::from_iter(self.pause_conflict(file, &after));
         let step = Step { warnings: after.campaign.warnings, save_if: Some(PutCondition::Missing), ..Step::new(file, Action::Create) };
-        Ok(step.unless(conflicts))
+        Ok(step.with_conflicts(conflicts))
     }
 
     async fn edit(&self, file: &CampaignFile, current: &CampaignDefinition, applied: AppliedCampaign) -> Result<Step, ApiError> {
@@ -158,7 +158,7 @@ impl Planner<'_> {
         if after.campaign.state == "paused" {
             warnings.push(STAYS_PAUSED.to_owned());
         }
-        Ok(Step { changes, warnings, save_if: Some(condition), ..Step::new(file, Action::Update) }.unless(conflicts))
+        Ok(Step { changes, warnings, save_if: Some(condition), ..Step::new(file, Action::Update) }.with_conflicts(conflicts))
     }
 
     async fn dry_run(&self, file: &CampaignFile, condition: PutCondition) -> Result<CampaignStatus, ApiError> {

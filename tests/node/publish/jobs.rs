@@ -1,6 +1,6 @@
 //! `expires_at` and withdrawals before the publish, for jobs that are late, repeated or out of order.
 
-use engage::client::{self, Publish, Published, PublishedUntil};
+use engage::client::{self, Publish, Published, PublishedOrExpired};
 use engage::util::clock;
 use serde_json::{Value, json};
 
@@ -96,8 +96,8 @@ async fn withdrawal_overtakes_its_publish_only_if_it_asks_to() {
 async fn rust_client_publishes_and_withdraws_jobs() {
     let (api, user) = (client::Api::new(&common().url(), Some(PUBLISH_KEY)).unwrap(), fresh("user"));
     let (job, past) = (Publish::new("x", json!(1)), clock::wall_ms() - MINUTE_MS);
-    assert!(matches!(api.publish_until(&user, &job, past).await.unwrap(), PublishedUntil::Expired { .. }));
+    assert!(matches!(api.publish_until(&user, &job, past).await.unwrap(), PublishedOrExpired::Expired { .. }));
     assert!(api.withdraw(&user, "x").await.unwrap_err().to_string().contains("`before_publish`"));
     assert_eq!(api.withdraw_before_publish(&user, "x").await.unwrap().state, "withdrawn");
-    assert!(matches!(api.publish_until(&user, &job, past).await.unwrap(), PublishedUntil::Published(Published::Duplicate { .. })));
+    assert!(matches!(api.publish_until(&user, &job, past).await.unwrap(), PublishedOrExpired::Published(Published::Duplicate { .. })));
 }
