@@ -4,6 +4,7 @@ mod campaigns;
 pub mod responses;
 mod triggers;
 mod audiences;
+mod device_tags;
 mod imports;
 pub mod bulk;
 mod experiments;

@@ -10,6 +10,7 @@ mod campaigns;
 mod checklists;
 mod definitions;
 mod deletions;
+mod device_tags;
 mod drafts;
 mod edits;
 mod errors;
