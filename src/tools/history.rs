@@ -35,6 +35,7 @@
 //! | [`offer_count`] | `max offers` |
 //! | [`campaigns`] | `campaign` |
 //! | [`triggers`] | `trigger` |
+//! | [`tags`](rules::tags) | `tags` |
 //! | [`requests`](rules::requests) | `G15`, `request` |
 //! | [`hooked`] | `webhook` |
 //! | [`replicas`] | `replicas agree` |
@@ -124,6 +125,7 @@ const RULES_OF_IDS: &[fn(&Facts<'_>) -> Vec<Violation>] = &[
     rules::jobs::violations,
     rules::hooked::violations,
     rules::triggers::violations,
+    rules::tags::violations,
     rules::variants::violations,
     rules::cap::violations,
     rules::usage::violations,

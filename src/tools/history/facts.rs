@@ -298,6 +298,13 @@ impl<'a> Facts<'a> {
         name.calls.iter().map(|call| &self.calls[*call]).filter_map(|call| Some((call, call.publish?)))
     }
 
+    /// Returns whether a device may have acked or dismissed the delivery before the entry at index `position`.
+    #[must_use]
+    pub(crate) fn may_be_acked(&self, delivery: &Delivery<'_>, position: usize) -> bool {
+        let first_ack = delivery.seen.iter().find(|seen| matches!(self.entries[**seen].what, Event::Ack { .. }));
+        first_ack.is_some_and(|ack| !self.order.is_before(self.moment(position), self.moment(*ack)))
+    }
+
     /// Returns false for the key of a device-scoped engagement itself, whose deliveries have per-device keys.
     #[must_use]
     pub(crate) fn is_delivery(&self, delivery: &Delivery<'_>) -> bool {

@@ -154,6 +154,7 @@ fn renumber(what: &mut Event, process: u16) -> Result<(), u64> {
         | Event::Requested { session, .. }
         | Event::Link { session, .. }
         | Event::End { session, .. }
+        | Event::Tags { session, .. }
         | Event::Idle { session, .. }
         | Event::ReportUse { session }
         | Event::Used { session }
@@ -172,6 +173,7 @@ fn renumber(what: &mut Event, process: u16) -> Result<(), u64> {
         | Event::Archived { .. }
         | Event::Cap { .. }
         | Event::Imported { .. }
+        | Event::Audience { .. }
         | Event::Requestable { .. }
         | Event::Counted { .. }
         | Event::Merge { .. }

@@ -3,13 +3,16 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 pub use super::fault::Fault;
 pub use super::key::Key;
 
 /// Identifies one connection of one device.
 pub type Session = u64;
+
+/// Token tags or attributes, by name.
+pub type Tags = Map<String, Value>;
 
 /// How a client ended its connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -360,6 +363,8 @@ pub enum Event {
         data: Value,
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         late: bool,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        attributes: Option<Tags>,
     },
     Exported {
         id: String,
@@ -455,6 +460,16 @@ pub enum Event {
     EndCampaign {
         id: String,
     },
+    /// The token of the session's hello, or of a renewal, has these tags.
+    Tags {
+        session: Session,
+        tags: Tags,
+    },
+    /// The campaign requires all these tags from its start.
+    Audience {
+        campaign: String,
+        tags: Tags,
+    },
     /// The session's hello had this `idle_ms`.
     Idle {
         session: Session,
@@ -531,6 +546,8 @@ impl Event {
             Event::Link { .. } => "link",
             Event::Rules { .. } => "rules",
             Event::EndCampaign { .. } => "end_campaign",
+            Event::Tags { .. } => "tags",
+            Event::Audience { .. } => "audience",
             Event::Idle { .. } => "idle",
             Event::ReportUse { .. } => "report_use",
             Event::Used { .. } => "used",

@@ -73,6 +73,7 @@ pub fn about<'a>(entries: &'a [Entry], violation: &Violation) -> Vec<&'a Entry> 
         | Event::Visible { session, .. }
         | Event::End { session, .. }
         | Event::Link { session, .. }
+        | Event::Tags { session, .. }
         | Event::Idle { session, .. }
         | Event::ReportUse { session }
         | Event::Used { session }
@@ -94,6 +95,7 @@ pub fn about<'a>(entries: &'a [Entry], violation: &Violation) -> Vec<&'a Entry> 
         Event::Job { user, id, .. } => names(user, id),
         Event::Survey { campaign }
         | Event::Trigger { campaign, .. }
+        | Event::Audience { campaign, .. }
         | Event::Requestable { campaign, .. }
         | Event::Imported { campaign, .. } => *campaign == key.id,
         Event::Track { campaign, user, .. } | Event::Tracked { campaign, user, .. } | Event::Variant { campaign, user, .. } => {
@@ -134,6 +136,7 @@ pub(crate) fn session_of(what: &Event) -> Option<Session> {
         | Event::Link { session, .. }
         | Event::Visible { session, .. }
         | Event::End { session, .. }
+        | Event::Tags { session, .. }
         | Event::Idle { session, .. }
         | Event::ReportUse { session }
         | Event::Used { session }

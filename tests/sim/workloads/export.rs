@@ -25,6 +25,7 @@ pub async fn attempt(context: &Context, caller: &mut Caller, id: &str) -> bool {
             step: number(&line, "step"),
             data: line["data"].clone(),
             late: line["late"] == true,
+            attributes: line["attributes"].as_object().cloned(),
         });
     }
     context.record(Event::Exported { id: id.to_owned() });

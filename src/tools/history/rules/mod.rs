@@ -26,6 +26,7 @@ pub(crate) mod merged;
 pub(crate) mod campaigns;
 pub(crate) mod responses;
 pub(crate) mod triggers;
+pub(crate) mod tags;
 pub(crate) mod variants;
 pub(crate) mod cap;
 pub(crate) mod requests;

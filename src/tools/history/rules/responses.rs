@@ -90,7 +90,7 @@ fn exports(entries: &[Entry], order: Order) -> (Vec<Export<'_>>, Vec<Violation>)
             Event::Export { id } => {
                 open.insert((*process, id.as_str()), (moment, Vec::new()));
             }
-            Event::Response { key, state, step, data, late } => match open.get_mut(&(*process, key.id.as_str())) {
+            Event::Response { key, state, step, data, late, .. } => match open.get_mut(&(*process, key.id.as_str())) {
                 Some((_, responses)) => responses.push(Response { key, state, step: *step, data, is_late: *late, received: moment }),
                 None => found.push(stray(&key.id)),
             },

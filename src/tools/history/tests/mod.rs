@@ -12,6 +12,7 @@ mod requests;
 mod responses;
 pub(super) mod samples;
 mod slow;
+mod tags;
 mod triggers;
 mod variants;
 mod usage;

@@ -8,7 +8,7 @@ use super::samples::{Sample, key, payload};
 use crate::tools::history::record::{Event, Fault, Key, Leave, Publish, Targets, Transport, Window};
 
 /// All rule names.
-pub(crate) const NAMES: [&str; 34] = [
+pub(crate) const NAMES: [&str; 35] = [
     "G1",
     "G10",
     "G11",
@@ -39,6 +39,7 @@ pub(crate) const NAMES: [&str; 34] = [
     "request",
     "settles once",
     "step fell",
+    "tags",
     "trigger",
     "twice",
     "unsettled",
@@ -267,6 +268,7 @@ fn running() -> Vec<Planted> {
         ("permanent error during a slow disk", "G8", Sample::held().fault("n2", Fault::SlowDisk).then(error("unknown_delivery", false))),
         ("ack without a response", "G8", Sample::held().ack(1, 1).wait(500).end(1, Leave::Closed)),
         ("hello without a response", "G8", Sample::held().then(stranger("n1")).wait(500).end(1, Leave::Closed)),
+        ("offered to a device in another account", "tags", super::tags::two_accounts(14).offer(2, 1)),
         ("offered one event too early", "trigger", super::triggers::one_short().offer(1, 1)),
         ("an offer passes over the device used last", "S1", super::usage::on_phone().offer(2, 1)),
         ("two offers under a cap of one", "G14", super::cap::history("offered a 1, offered b 1")),

@@ -241,7 +241,7 @@ fn valid_exports_pass() {
 
 #[test]
 fn response_outside_an_export_is_malformed() {
-    let response = Event::Response { key: key(), state: "in_progress".to_owned(), step: 1, data: json!(1), late: false };
+    let response = Event::Response { key: key(), state: "in_progress".to_owned(), step: 1, data: json!(1), late: false, attributes: None };
     assert_eq!(offered().answer(1, 1).then(response).broken(), ["history"]);
 }
 

@@ -259,6 +259,7 @@ impl Sample {
             step,
             data,
             late: false,
+            attributes: None,
         });
         lines.fold(started, Sample::then).then(Event::Exported { id: "x".to_owned() })
     }
