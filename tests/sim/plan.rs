@@ -36,6 +36,8 @@ const CAP_REMAINDERS: [u64; 10] = [0, 3, 4, 5, 9, 16, 19, 20, 29, 33];
 const REQUEST_REMAINDERS: [u64; 13] = [4, 7, 9, 10, 15, 19, 22, 25, 27, 30, 35, 39, 44];
 /// Likewise for the seeds with slow attaches.
 const SLOW_ATTACH_REMAINDERS: [u64; 11] = [6, 10, 12, 17, 19, 22, 23, 29, 33, 34, 39];
+/// Likewise for the seeds with accounts.
+const ACCOUNT_REMAINDERS: [u64; 9] = [10, 11, 12, 18, 26, 27, 31, 34, 36];
 
 /// The inputs of a run.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -55,6 +57,8 @@ pub struct Plan {
     pub has_requests: bool,
     /// Whether visitors get a campaign and sign in.
     pub has_visitors: bool,
+    /// Whether the users' devices are in different accounts, and switch between them.
+    pub has_accounts: bool,
     /// Whether the run ends with retention under wrong clocks.
     pub has_retention: bool,
     /// The length of the safety phase, in which faults are injected. Afterwards all faults are healed, and every
@@ -109,6 +113,7 @@ impl Plan {
             has_cap,
             has_requests,
             has_visitors,
+            has_accounts: ACCOUNT_REMAINDERS.contains(&(seed % 43)),
             has_retention,
             safety_ms,
             faults,

@@ -37,6 +37,7 @@ use crate::network::message::CLIENT_HOST;
 use crate::network::net::{LINK_MAINTENANCE_US, Net};
 use crate::plan::Plan;
 use crate::runner::child;
+use crate::workloads::accounts;
 use crate::workloads::backups;
 use crate::workloads::campaigns;
 use crate::workloads::cap;
@@ -278,7 +279,7 @@ impl World {
 /// Starts the users and the API workloads, and runs the final checks after the safety phase.
 async fn run_workloads(context: Context, signals: Rc<Signals>, plan: Plan, root: PathBuf) {
     let Plan { seed, responses, trigger, .. } = plan.clone();
-    let _devices = users::start(&context, seed ^ 0x7065_6f70);
+    let _devices = users::start(&context, seed ^ 0x7065_6f70, plan.has_accounts);
     // Only half of the seeds have a webhook, because its deliveries and commits double the run time.
     let has_webhook = seed.is_multiple_of(2);
     if has_webhook {
@@ -298,6 +299,7 @@ async fn run_workloads(context: Context, signals: Rc<Signals>, plan: Plan, root:
     workloads.extend(plan.has_cap.then(|| cap::start(&context, seed ^ 0x6361_7073)));
     workloads.extend(plan.has_requests.then(|| requests::start(&context, &plan)));
     workloads.extend(plan.has_visitors.then(|| visitors::start(&context, seed)));
+    workloads.extend(plan.has_accounts.then(|| accounts::start(&context, seed)));
     workloads.extend((seed % 5 == 2).then(|| imports::start(&context, seed)));
     workloads.extend((seed % 5 == 4).then(|| jobs::start(&context, &plan)));
     while !signals.is_healed.get() {

@@ -371,7 +371,12 @@ impl<'a> Connection<'a> {
         if self.device.chance(0.01) {
             self.socket.send_text(json!({"type": "ping", "ref": 1}).to_string());
         }
-        if self.device.link.is_none() && self.device.chance(0.01) {
+        let has_switched = self.device.poll_account_switch();
+        if has_switched {
+            coverage::count("account_switched");
+            self.device.record_tags(self.session);
+        }
+        if has_switched || self.device.link.is_none() && self.device.chance(0.01) {
             self.socket.send_text(json!({"type": "token", "token": self.device.token()}).to_string());
         }
         if self.device.context.requests().is_enabled {

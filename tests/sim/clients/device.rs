@@ -6,18 +6,19 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use engage::tools::history::key::Key;
-use engage::tools::history::record::{Event, Transport};
+use engage::tools::history::record::{Event, Session, Transport};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
 
+use crate::clients::account::Account;
 use crate::clients::connection::{Connection, Disconnect};
 use crate::clients::device_state::{DeviceState, Pending};
 use crate::clients::record;
 use crate::clients::usage::Usage;
 use crate::context::{Context, Phase, sleep_ms};
 use crate::coverage;
-use crate::network::client_net::{Request, Socket, token};
+use crate::network::client_net::{Request, Socket, tagged_token, token};
 use crate::plan::stream;
 use crate::population::random_duration_ms;
 
@@ -63,6 +64,8 @@ pub struct Device {
     abandon_rng: StdRng,
     /// `None` if the client does not report use.
     pub usage: Option<Usage>,
+    /// `None` if the device's token has no tags.
+    pub account: Option<Account>,
     /// The node of the last connection attempt.
     node: Option<usize>,
     /// The number of consecutive attempts that got no welcome.
@@ -88,6 +91,7 @@ impl Device {
             abandons_for_ms: None,
             abandon_rng: stream(seed, "abandoned requests"),
             usage: Usage::draw(seed),
+            account: None,
             node: None,
             failures: 0,
         }
@@ -135,8 +139,24 @@ impl Device {
     }
 
     pub fn token(&self) -> String {
+        if let Some(account) = &self.account {
+            return tagged_token(&self.user, &account.tags(&self.name));
+        }
         let issued = self.link.as_ref().map(|link| &link.token).or(self.visitor_token.as_ref());
         issued.cloned().unwrap_or_else(|| token(&self.user))
+    }
+
+    /// Sometimes switches the device's account. Returns whether it did.
+    pub fn poll_account_switch(&mut self) -> bool {
+        let is_active = self.context.is_active();
+        self.account.as_mut().is_some_and(|account| account.poll_switch(is_active))
+    }
+
+    /// Records the tags of the token that the device is about to send.
+    pub fn record_tags(&self, session: Session) {
+        if let Some(account) = &self.account {
+            self.context.record(Event::Tags { session, tags: account.tags(&self.name) });
+        }
     }
 
     /// Decides whether the user abandons a requested delivery.
@@ -219,6 +239,8 @@ impl Device {
         if let Some(idle_ms) = idle_ms {
             self.context.record(Event::Idle { session, idle_ms });
         }
+        self.poll_account_switch();
+        self.record_tags(session);
         if let Some(link) = &self.link {
             self.context.record(Event::Link { session, campaign: link.campaign.clone() });
         }

@@ -95,6 +95,9 @@ pub const PATHS: &[(&str, u64)] = &[
     ("experiment_archived", 1),
     // About one seed in five has a global cap.
     ("campaign_capped", 10),
+    // About one seed in five has accounts.
+    ("campaign_for_account", 3),
+    ("account_switched", 20),
     // One seed in five imports completions.
     ("import_merged", 5),
     // One seed in five runs a job queue.

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use engage::services::webhooks::{Outgoing, Received};
+use engage::tools::history::record::Tags;
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
 use serde_json::{Value, json};
 use tokio::sync::{mpsc, oneshot};
@@ -240,7 +241,15 @@ impl Drop for Socket {
 
 /// Returns a user token that is valid for the whole run.
 pub fn token(user: &str) -> String {
-    let claims = json!({"sub": user, "exp": TOKEN_EXPIRES_S});
+    sign(&json!({"sub": user, "exp": TOKEN_EXPIRES_S}))
+}
+
+/// Like [`token`], with tags.
+pub fn tagged_token(user: &str, tags: &Tags) -> String {
+    sign(&json!({"sub": user, "exp": TOKEN_EXPIRES_S, "tags": tags}))
+}
+
+fn sign(claims: &Value) -> String {
     let key = EncodingKey::from_secret(JWT_SECRET.as_bytes()).expect("the secret is not empty");
-    jsonwebtoken::encode(&Header::new(Algorithm::HS256), &claims, &key).expect("failed to sign a token")
+    jsonwebtoken::encode(&Header::new(Algorithm::HS256), claims, &key).expect("failed to sign a token")
 }

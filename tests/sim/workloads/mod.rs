@@ -4,6 +4,7 @@ pub mod publisher;
 pub mod jobs;
 pub mod campaigns;
 pub mod cap;
+pub mod accounts;
 pub mod requests;
 pub mod imports;
 pub mod sign_ins;
