@@ -33,6 +33,7 @@
 //! | [`phantom`] | `phantom` |
 //! | [`live`] | `twice`, `in flight` |
 //! | [`offer_count`] | `max offers` |
+//! | [`lists`](rules::lists) | `list` |
 //! | [`campaigns`] | `campaign` |
 //! | [`triggers`] | `trigger` |
 //! | [`tags`](rules::tags) | `tags` |
@@ -123,6 +124,7 @@ const RULES_OF_IDS: &[fn(&Facts<'_>) -> Vec<Violation>] = &[
     rules::buffer::violations,
     rules::server_time::violations,
     rules::jobs::violations,
+    rules::lists::violations,
     rules::hooked::violations,
     rules::triggers::violations,
     rules::tags::violations,

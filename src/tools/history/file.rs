@@ -173,6 +173,7 @@ fn renumber(what: &mut Event, process: u16) -> Result<(), u64> {
         | Event::Archived { .. }
         | Event::Cap { .. }
         | Event::Imported { .. }
+        | Event::Unlisted { .. }
         | Event::Audience { .. }
         | Event::Requestable { .. }
         | Event::Counted { .. }

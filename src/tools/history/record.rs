@@ -431,6 +431,11 @@ pub enum Event {
         user: String,
         campaign: String,
     },
+    /// The user's removal from the campaign's list has returned, and the user is not added again.
+    Unlisted {
+        campaign: String,
+        user: String,
+    },
     /// Users can request this campaign from its start.
     Requestable {
         campaign: String,
@@ -540,6 +545,7 @@ impl Event {
             Event::Archived { .. } => "archived",
             Event::Cap { .. } => "cap",
             Event::Imported { .. } => "imported",
+            Event::Unlisted { .. } => "unlisted",
             Event::Requestable { .. } => "requestable",
             Event::Request { .. } => "request",
             Event::Requested { .. } => "requested",

@@ -93,6 +93,7 @@ pub fn about<'a>(entries: &'a [Entry], violation: &Violation) -> Vec<&'a Entry> 
         | Event::Exported { id } => *id == key.id,
         Event::Erase { user } | Event::Erased { user } => *user == key.user,
         Event::Job { user, id, .. } => names(user, id),
+        Event::Unlisted { campaign, user } => names(user, campaign),
         Event::Survey { campaign }
         | Event::Trigger { campaign, .. }
         | Event::Audience { campaign, .. }

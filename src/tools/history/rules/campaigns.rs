@@ -78,10 +78,15 @@ fn miscounted(facts: &Facts<'_>) -> Vec<Violation> {
             *feed.entry((&delivery.key.id, state)).or_default() += 1;
         }
     }
+    let with_removals: HashSet<&str> = facts.entries.iter().filter_map(unlisted_from).collect();
     let mut found = Vec::new();
     for Entry { t, what, .. } in facts.entries {
         let Event::Counted { id, totals } = what else { continue };
         for state in SETTLED {
+            // No total counts a delivery that a removal from the list withdrew before its first offer.
+            if state == "withdrawn" && with_removals.contains(id.as_str()) {
+                continue;
+            }
             let in_feed = feed.get(&(id.as_str(), state)).copied().unwrap_or(0);
             if let Some(counted) = totals.get(state).filter(|counted| **counted != in_feed) {
                 let text = format!("campaign {id} counts {counted} users as {state}, but the feed has {in_feed}");
@@ -90,4 +95,9 @@ fn miscounted(facts: &Facts<'_>) -> Vec<Violation> {
         }
     }
     found
+}
+
+fn unlisted_from(entry: &Entry) -> Option<&str> {
+    let Event::Unlisted { campaign, .. } = &entry.what else { return None };
+    Some(campaign.as_str())
 }

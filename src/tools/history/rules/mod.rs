@@ -24,6 +24,7 @@ pub(crate) mod replicas;
 pub(crate) mod hooked;
 pub(crate) mod merged;
 pub(crate) mod campaigns;
+pub(crate) mod lists;
 pub(crate) mod responses;
 pub(crate) mod triggers;
 pub(crate) mod tags;

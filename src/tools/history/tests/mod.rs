@@ -5,6 +5,7 @@ mod clock_steps;
 mod documented;
 mod jobs;
 mod large;
+mod lists;
 mod unusual;
 mod planted;
 mod posted;

@@ -8,7 +8,7 @@ use super::samples::{Sample, key, payload};
 use crate::tools::history::record::{Event, Fault, Key, Leave, Publish, Targets, Transport, Window};
 
 /// All rule names.
-pub(crate) const NAMES: [&str; 35] = [
+pub(crate) const NAMES: [&str; 36] = [
     "G1",
     "G10",
     "G11",
@@ -31,6 +31,7 @@ pub(crate) const NAMES: [&str; 35] = [
     "conservation",
     "history",
     "in flight",
+    "list",
     "max offers",
     "one winner",
     "phantom",
@@ -271,6 +272,7 @@ fn running() -> Vec<Planted> {
         ("offered to a device in another account", "tags", super::tags::two_accounts(14).offer(2, 1)),
         ("offered one event too early", "trigger", super::triggers::one_short().offer(1, 1)),
         ("an offer passes over the device used last", "S1", super::usage::on_phone().offer(2, 1)),
+        ("offered after a removal", "list", super::lists::listed().then(super::lists::unlisted("x", "u")).hello(1).offer(1, 1)),
         ("two offers under a cap of one", "G14", super::cap::history("offered a 1, offered b 1")),
         ("manual campaign offered automatically", "request", super::requests::history("once manual, offer w1")),
         ("completed campaign returns", "G15", super::requests::history("rules 10, repeat automatic, offer w1, completed w1, offer w2")),
