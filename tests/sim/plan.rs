@@ -34,6 +34,8 @@ const EXPERIMENT_REMAINDERS: [u64; 7] = [5, 6, 13, 20, 27, 28, 29];
 const CAP_REMAINDERS: [u64; 10] = [0, 3, 4, 5, 9, 16, 19, 20, 29, 33];
 /// Likewise for the seeds with requests.
 const REQUEST_REMAINDERS: [u64; 13] = [4, 7, 9, 10, 15, 19, 22, 25, 27, 30, 35, 39, 44];
+/// Likewise for the seeds with removals from lists.
+const LIST_REMAINDERS: [u64; 9] = [5, 9, 14, 19, 23, 28, 32, 39, 48];
 /// Likewise for the seeds with slow attaches.
 const SLOW_ATTACH_REMAINDERS: [u64; 11] = [6, 10, 12, 17, 19, 22, 23, 29, 33, 34, 39];
 /// Likewise for the seeds with accounts.
@@ -53,6 +55,8 @@ pub struct Plan {
     pub has_archiving: bool,
     /// Whether a global cap holds campaigns back.
     pub has_cap: bool,
+    /// Whether users are added to campaigns' lists, and removed again.
+    pub has_lists: bool,
     /// Whether users request campaigns.
     pub has_requests: bool,
     /// Whether visitors get a campaign and sign in.
@@ -100,6 +104,8 @@ impl Plan {
         let has_requests = REQUEST_REMAINDERS.contains(&(seed % 47)) || (has_experiment && stream(seed, "requests").random_bool(0.5));
         // A full response store offers visitors nothing.
         let has_visitors = has_requests && responses.store_bytes.is_none();
+        // A full response store creates no deliveries for listed users.
+        let has_lists = LIST_REMAINDERS.contains(&(seed % 53)) && responses.store_bytes.is_none();
         // A full response store takes no new respondents.
         let has_retention = seed % 8 == 1 && responses.store_bytes.is_none();
         let plan = Plan {
@@ -111,6 +117,7 @@ impl Plan {
             has_experiment,
             has_archiving,
             has_cap,
+            has_lists,
             has_requests,
             has_visitors,
             has_accounts: ACCOUNT_REMAINDERS.contains(&(seed % 43)),

@@ -43,6 +43,7 @@ use crate::workloads::campaigns;
 use crate::workloads::cap;
 use crate::workloads::experiment;
 use crate::workloads::jobs;
+use crate::workloads::lists;
 use crate::workloads::publisher;
 use crate::workloads::sign_ins;
 use crate::workloads::triggers;
@@ -302,6 +303,7 @@ async fn run_workloads(context: Context, signals: Rc<Signals>, plan: Plan, root:
     workloads.extend(plan.has_accounts.then(|| accounts::start(&context, seed)));
     workloads.extend((seed % 5 == 2).then(|| imports::start(&context, seed)));
     workloads.extend((seed % 5 == 4).then(|| jobs::start(&context, &plan)));
+    workloads.extend(plan.has_lists.then(|| lists::start(&context, seed)));
     while !signals.is_healed.get() {
         tokio::time::sleep(Duration::from_millis(20)).await;
     }

@@ -66,6 +66,7 @@ pub async fn run(context: &Context, workloads: Vec<tokio::task::JoinHandle<()>>,
         settled: BTreeSet::new(),
         abandoned: BTreeSet::new(),
         campaigns: BTreeSet::new(),
+        unlisted: BTreeSet::new(),
         keeps_deleted: checks.deleted_campaigns,
         triggers: Triggers::default(),
         history_position: 0,
@@ -141,6 +142,8 @@ struct Inspector {
     abandoned: BTreeSet<Key>,
     /// The campaigns that were or may have been created.
     campaigns: BTreeSet<String>,
+    /// Each campaign ID with a user who was removed from its list.
+    unlisted: BTreeSet<(String, String)>,
     keeps_deleted: bool,
     triggers: Triggers,
     /// The position up to which the history has been scanned.
@@ -173,6 +176,7 @@ impl Inspector {
             Event::Published { status: 200 | 201, key: Some(key), .. } => drop(open.insert(key.clone())),
             Event::Offer { key, .. } if key.device.is_some() => drop(open.insert(key.clone())),
             Event::Campaign { id, .. } => drop(campaigns.insert(id.clone())),
+            Event::Unlisted { campaign, user } => drop(self.unlisted.insert((campaign.clone(), user.clone()))),
             Event::DeleteCampaign { id } if !self.keeps_deleted => drop(campaigns.remove(id)),
             Event::Confirm { key, state, .. } | Event::Last { key, state } if is_settled(state) => drop(settled.insert(key.clone())),
             what => triggers.observe(what),
@@ -239,6 +243,7 @@ impl Inspector {
                 let is_unheld = body["holders"].as_array().is_some_and(Vec::is_empty);
                 match body["state"].as_str() {
                     None if is_ended || needs_request || id == visitors::ID => {}
+                    None if self.unlisted.contains(&(id.clone(), user.clone())) => {}
                     Some(state) if is_settled(state) => {}
                     Some(_) if is_only_requested && is_unheld && self.context.requests().may_be_abandoned(&user, &id) => {
                         self.abandoned.extend(Key::of(&user, &body));

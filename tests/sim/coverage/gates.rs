@@ -103,6 +103,8 @@ pub const PATHS: &[(&str, u64)] = &[
     // One seed in five runs a job queue.
     ("job_duplicate", 5),
     ("job_expired", 2),
+    // About one seed in seven removes users from lists.
+    ("user_unlisted", 3),
     // About one seed in three has requests.
     ("request_offered", 50),
     ("request_completed", 10),

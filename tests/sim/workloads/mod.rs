@@ -7,6 +7,7 @@ pub mod cap;
 pub mod accounts;
 pub mod requests;
 pub mod imports;
+pub mod lists;
 pub mod sign_ins;
 pub mod visitors;
 pub mod survey;
