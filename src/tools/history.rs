@@ -39,6 +39,7 @@
 //! | [`tags`](rules::tags) | `tags` |
 //! | [`requests`](rules::requests) | `G15`, `request` |
 //! | [`hooked`] | `webhook` |
+//! | [`copy`](rules::copy) | `copy` |
 //! | [`replicas`] | `replicas agree` |
 //!
 //! Merged user IDs count as one user. See [`merged`]. Erased users are checked only for G11, G12 and G16.
@@ -116,6 +117,7 @@ const RULES: &[fn(&Facts<'_>) -> Vec<Violation>] = &[
     rules::campaigns::violations,
     rules::requests::violations,
     rules::replicas::violations,
+    rules::copy::violations,
 ];
 
 /// Rules that use user IDs as recorded. Before a merge, each ID has its own replay buffer, and neither ledger times nor

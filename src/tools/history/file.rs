@@ -183,6 +183,9 @@ fn renumber(what: &mut Event, process: u16) -> Result<(), u64> {
         | Event::Export { .. }
         | Event::Response { .. }
         | Event::Exported { .. }
+        | Event::CopyPut { .. }
+        | Event::CopyDelete { .. }
+        | Event::Stored { .. }
         | Event::Erase { .. }
         | Event::Erased { .. }
         | Event::DeleteResponse { .. }

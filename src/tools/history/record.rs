@@ -369,6 +369,21 @@ pub enum Event {
     Exported {
         id: String,
     },
+    /// A `put` from the feed of changed responses. `row` is its key.
+    CopyPut {
+        row: String,
+        campaign: String,
+        response: Value,
+    },
+    /// A `delete` from that feed.
+    CopyDelete {
+        row: String,
+    },
+    /// A campaign's whole export, from a period in which that feed had no changes.
+    Stored {
+        campaign: String,
+        responses: Vec<Value>,
+    },
     Erase {
         user: String,
     },
@@ -531,6 +546,9 @@ impl Event {
             Event::Export { .. } => "export",
             Event::Response { .. } => "response",
             Event::Exported { .. } => "exported",
+            Event::CopyPut { .. } => "copy_put",
+            Event::CopyDelete { .. } => "copy_delete",
+            Event::Stored { .. } => "stored",
             Event::Erase { .. } => "erase",
             Event::Erased { .. } => "erased",
             Event::DeleteResponse { .. } => "delete_response",

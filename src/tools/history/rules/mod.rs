@@ -22,6 +22,7 @@ pub(crate) mod live;
 pub(crate) mod offer_count;
 pub(crate) mod replicas;
 pub(crate) mod hooked;
+pub(crate) mod copy;
 pub(crate) mod merged;
 pub(crate) mod campaigns;
 pub(crate) mod lists;

@@ -2,6 +2,7 @@
 
 mod cap;
 mod clock_steps;
+mod copy;
 mod documented;
 mod jobs;
 mod large;

@@ -8,7 +8,7 @@ use super::samples::{Sample, key, payload};
 use crate::tools::history::record::{Event, Fault, Key, Leave, Publish, Targets, Transport, Window};
 
 /// All rule names.
-pub(crate) const NAMES: [&str; 36] = [
+pub(crate) const NAMES: [&str; 37] = [
     "G1",
     "G10",
     "G11",
@@ -29,6 +29,7 @@ pub(crate) const NAMES: [&str; 36] = [
     "campaign",
     "carry",
     "conservation",
+    "copy",
     "history",
     "in flight",
     "list",
@@ -277,6 +278,7 @@ fn running() -> Vec<Planted> {
         ("manual campaign offered automatically", "request", super::requests::history("once manual, offer w1")),
         ("completed campaign returns", "G15", super::requests::history("rules 10, repeat automatic, offer w1, completed w1, offer w2")),
         ("variant changes in a later round", "G13", super::variants::history("u has a w1, u has b w2")),
+        ("the feed omits a response", "copy", super::copy::history(Vec::new(), &[9])),
         ("replicas diverge", "replicas agree", Sample::held().replica("n1", 7, "aa").replica("n2", 7, "ab")),
         ("offer to an unknown session", "history", Sample::held().offer(9, 1)),
         ("response to an unknown call", "history", Sample::held().published(9, 201, "queued")),
