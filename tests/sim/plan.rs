@@ -32,6 +32,8 @@ const NARROW_TEXT_MAX_BYTES: usize = 16_000;
 const EXPERIMENT_REMAINDERS: [u64; 7] = [5, 6, 13, 20, 27, 28, 29];
 /// Likewise for the seeds with a global cap.
 const CAP_REMAINDERS: [u64; 10] = [0, 3, 4, 5, 9, 16, 19, 20, 29, 33];
+/// Likewise for the seeds with a copy of the responses.
+const COPY_REMAINDERS: [u64; 14] = [0, 7, 11, 16, 18, 21, 23, 27, 31, 35, 42, 47, 52, 57];
 /// Likewise for the seeds with requests.
 const REQUEST_REMAINDERS: [u64; 13] = [4, 7, 9, 10, 15, 19, 22, 25, 27, 30, 35, 39, 44];
 /// Likewise for the seeds with removals from lists.
@@ -53,6 +55,8 @@ pub struct Plan {
     pub has_experiment: bool,
     /// Whether the workloads archive their campaigns.
     pub has_archiving: bool,
+    /// Whether a reader follows the feed of changed responses.
+    pub has_response_copy: bool,
     /// Whether a global cap holds campaigns back.
     pub has_cap: bool,
     /// Whether users are added to campaigns' lists, and removed again.
@@ -116,6 +120,7 @@ impl Plan {
             trigger,
             has_experiment,
             has_archiving,
+            has_response_copy: COPY_REMAINDERS.contains(&(seed % 59)),
             has_cap,
             has_lists,
             has_requests,

@@ -45,6 +45,7 @@ use crate::workloads::experiment;
 use crate::workloads::jobs;
 use crate::workloads::lists;
 use crate::workloads::publisher;
+use crate::workloads::response_copy;
 use crate::workloads::sign_ins;
 use crate::workloads::triggers;
 use crate::workloads::visitors;
@@ -286,6 +287,7 @@ async fn run_workloads(context: Context, signals: Rc<Signals>, plan: Plan, root:
     if has_webhook {
         tokio::task::spawn_local(webhook::run(context.clone(), seed ^ 0x686f_6f6b));
     }
+    let follower = plan.has_response_copy.then(|| response_copy::start(&context, seed));
     let mut workloads = publisher::start(&context, seed ^ 0x7075_626c);
     let start_campaigns = if plan.has_experiment { experiment::start } else { campaigns::start };
     workloads.push(start_campaigns(&context, seed ^ 0x6361_6d70));
@@ -308,6 +310,10 @@ async fn run_workloads(context: Context, signals: Rc<Signals>, plan: Plan, root:
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
     let checks = Checks { feed: responses.feed_bytes.is_none(), webhook: has_webhook, deleted_campaigns: responses.store_bytes.is_none() };
-    let findings = final_checks::run(&context, workloads, seed ^ 0x636c_6f73, checks).await;
+    let mut findings = final_checks::run(&context, workloads, seed ^ 0x636c_6f73, checks).await;
+    if let Some(follower) = follower {
+        follower.await.expect("a workload panicked").finish().await;
+        findings.violations = context.violations();
+    }
     *signals.findings.borrow_mut() = Some(findings);
 }

@@ -41,6 +41,7 @@ use crate::network::message::{Address, CLIENT_HOST, Message, SocketId};
 use crate::network::net::Net;
 use crate::network::peers::SimPeers;
 use crate::network::pending::PendingRequests;
+use crate::workloads::response_copy::CHANGES_PATH;
 use crate::workloads::webhook::SimWebhookClient;
 
 /// How long the node waits for the client's reply to a Close frame.
@@ -137,6 +138,9 @@ where
             // This route takes the user's token in the body instead of an API key.
             let is_client = request.path == "/v1/messages";
             let builder = if is_client { builder } else { builder.insert_header(("authorization", format!("Bearer {ADMIN_KEY}"))) };
+            // A simulated response has no headers, so the feed's cursor must be in the body.
+            let builder =
+                if request.path.starts_with(CHANGES_PATH) { builder.insert_header(("accept", "application/json")) } else { builder };
             let builder = match &request.body {
                 Some(body) => builder.set_json(body),
                 None => builder,

@@ -141,6 +141,9 @@ pub const PATHS: &[(&str, u64)] = &[
     ("outcomes_evicted", 1),
     ("response_store_full", 1),
     ("snapshot_with_responses", 1),
+    // About one seed in four keeps a copy of the responses.
+    ("copy_compared", 3),
+    ("copied_row_deleted", 2),
     // About one seed in ten has retention with wrong clocks.
     ("retention_failover", 1),
     ("retention_expired", 1),

@@ -17,6 +17,7 @@ pub mod experiment;
 pub mod backups;
 pub mod archives;
 pub mod webhook;
+pub mod response_copy;
 pub mod caller;
 pub mod engagements;
 pub mod posted_ack;
