@@ -74,6 +74,11 @@ impl Add {
         {
             bail!("the file has only {word:?}, which may be a header or a user; hint: pass --column {word:?}, or add a header above it");
         }
+        if self.replace
+            && let Some(file) = &file
+        {
+            file.check_last_row().map_err(anyhow::Error::msg)?;
+        }
         let mut users = self.users.clone();
         users.extend(file.iter().flat_map(List::ids));
         // A query without rows still writes its header, and a failed export writes nothing.

@@ -87,6 +87,7 @@ fn doubtful_file_changes_nothing() {
         (format!("name,user_id\nAnn,{ann}\nBob,{bob}\nLee, Cid,{cid}\n"), &["--unclear-rows", "skip"][..], "line 4 was skipped"),
         (format!("user_id\n{ann}\n{bob}\n(3 rows)\n"), &["--yes"][..], "does not match the 2 rows"),
         (format!("user_id,name\n{ann},Ann\n{bob},\"Bo"), &["--yes"][..], "unclosed quote"),
+        (format!("user_id,name\n{ann},Ann\n{bob}"), &["--yes"][..], "too few cells"),
         (String::new(), &["--yes"][..], "contains no users"),
         ("user\n".to_owned(), &["--yes"][..], "a header or a user"),
     ] {
