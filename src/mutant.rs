@@ -135,7 +135,7 @@ mutants! {
     ResponsesNotFlushed,
     /// An erased user's responses stay in the store.
     ErasureKeepsResponses,
-    /// The last device to connect sets the user's tags, even if its token is older.
+    /// The last device to connect sets the tags of all the user's devices.
     LastHelloTags,
     /// A campaign edit does not apply to users who are waiting for the campaign.
     CampaignEditIgnored,

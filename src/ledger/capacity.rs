@@ -20,6 +20,7 @@
 //! | Event IDs | 1,024 | 24 hours |
 //! | Showings that the cap counts | 20 | The end of the cap's period |
 //! | Devices | `limits.connections_per_user`, and as many on a lease | A close, or the end of the lease |
+//! | Token tags | 1 KiB. If they differ, also per device, and 9 times per offered campaign. | The device leaving, or the delivery settling |
 //! | Group history, key aliases, sign-out, redirect with a visitor's delivery keys | The ledger's size | 90 days. An erased user's sign-out and revoked links stay that long as a hash. |
 //! | Superseded records | 20 per campaign | A day |
 //! | All state of a visitor | Half of the ledger's limit | 30 idle days, or a merge |

@@ -4,8 +4,8 @@
 
 use super::features::survey_answers::Combined;
 use super::features::{
-    cap, checklists, deliveries, eligibility, event_values, experiments, follow_up, imports, lapse, moves, recording, requests, rounds,
-    survey_answers, targeting, test_delivery, triggers, unfinished, visitors,
+    cap, checklists, deliveries, device_tags, eligibility, event_values, experiments, follow_up, imports, lapse, moves, recording,
+    requests, rounds, survey_answers, targeting, test_delivery, triggers, unfinished, visitors,
 };
 use super::model::effect::Offer;
 use super::model::reply::Confirm;
@@ -18,6 +18,9 @@ use super::user::{Context, Delivery, Ending, Settled, User};
 // Each of these steps concerns only one feature.
 pub(super) use super::features::checklists::{keep_late_ticks, without_ended_items};
 pub(super) use super::features::deliveries::personal_values;
+pub(super) use super::features::device_tags::{
+    of_sender as sender_tags, record_offer as record_offered_tags, review_screen, store as store_tags,
+};
 pub(super) use super::features::eligibility::{is_ineligible_for, is_still_targeted, withdraw_ineligible};
 pub(super) use super::features::link_privacy::unmasked as unmasked_ack;
 pub(super) use super::features::requests::{is_requested_again, may_access};
@@ -44,6 +47,14 @@ pub(super) fn before_offers(user: &mut User, context: &mut Context<'_>) {
     deliveries::join_campaigns(user, context);
 }
 
+/// Returns the devices whose token tags keep the delivery from them.
+pub(super) fn excluded_devices(user: &User, context: &Context<'_>, delivery: &Delivery) -> Vec<DeviceId> {
+    if !delivery.is_of_campaign() {
+        return Vec::new();
+    }
+    device_tags::excluded_devices(user, &eligibility::subject_of(user, context), delivery)
+}
+
 pub(super) fn may_offer(user: &User, context: &Context<'_>, delivery: &Delivery) -> bool {
     context.campaigns.may_offer(&delivery.content, delivery.state)
         && !eligibility::is_postponed(context, delivery)
@@ -52,9 +63,9 @@ pub(super) fn may_offer(user: &User, context: &Context<'_>, delivery: &Delivery)
 }
 
 /// Returns whether a device that reconnects may keep a delivery which it shows but does not hold.
-pub(super) fn may_hold(user: &User, context: &Context<'_>, delivery: &Delivery) -> bool {
+pub(super) fn may_hold(user: &User, context: &Context<'_>, delivery: &Delivery, device: &DeviceId) -> bool {
     cap::wait(user, context.campaigns, delivery, context.at, context.settings.version).is_none()
-        && !is_ineligible_for(user, context, delivery)
+        && !is_ineligible_for(user, context, delivery, device)
 }
 
 /// What a hook asks of `make_offers`.
@@ -80,7 +91,7 @@ pub(super) fn on_max_offers(user: &mut User, context: &Context<'_>, index: usize
 }
 
 pub(super) fn personalize_offer(user: &User, context: &Context<'_>, delivery: &Delivery, device: &DeviceId, offer: &mut Offer) {
-    offer.values = personal_values(user, context, delivery);
+    offer.values = personal_values(user, context, delivery, user.tags_of_id(device));
     offer.data =
         checklists::with_missing_ticks(user, context, delivery, delivery.data()).or_else(|| data_for_device(context, delivery, device));
     if let Some(payload) = without_ended_items(user, context, delivery) {

@@ -12,7 +12,7 @@ use super::model::{State, UserId};
 use super::outcomes::log::OutcomeLog;
 use super::storage::due_index::DueIndex;
 use super::storage::store::KnownUser;
-use super::user::{Context, Delivery, Settled, User};
+use super::user::{Context, Delivery, Device, Settled, User};
 
 /// Describes a violated invariant.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -137,6 +137,9 @@ impl Ledger {
         self.check_windows(user, &records)?;
         self.check_bounds(user)?;
         check_grace_periods(user)?;
+        let is_needless_copy =
+            |device: &Device| device.own_tags.is_some() && (device.is_link || user.tags_of(device) == user.shared_tags());
+        ensure(!user.devices.iter().any(is_needless_copy), || "a device has its own copy of the shared tags".to_string())?;
         for delivery in user.buffer.iter() {
             self.check_delivery(user, delivery)
                 .map_err(|InvariantViolation(what)| InvariantViolation(format!("delivery {}: {what}", delivery.id())))?;
@@ -260,6 +263,7 @@ impl Ledger {
             effects: &mut effects,
             responses: &mut Vec::new(),
             bytes_left: 0,
+            sender_tags: None,
         };
         for device in user.devices.iter() {
             ensure(!user.must_be_asked(&context, device), || format!("device {} was not asked to report its next use", device.id))?;
@@ -271,9 +275,9 @@ impl Ledger {
                 format!("{} is not offered although a device has capacity", delivery.id())
             })?;
             ensure(user.next_grant(&context, delivery).is_none(), || format!("{} is not granted although it may resume", delivery.id()))?;
-            let is_held = delivery.holders().iter().any(|holder| user.devices.connection_of(&holder.device).is_some());
-            ensure(!is_held || !eligibility::is_ineligible_for(user, &context, delivery), || {
-                format!("{} is held although the user is no longer eligible", delivery.id())
+            let mut attached = delivery.holders().iter().filter(|holder| user.devices.connection_of(&holder.device).is_some());
+            ensure(!attached.any(|holder| eligibility::is_ineligible_for(user, &context, delivery, &holder.device)), || {
+                format!("{} is held although the user or the device is no longer eligible", delivery.id())
             })?;
             ensure(user.hidden_holder(delivery, &context).is_none(), || {
                 format!("{} is held by a hidden device while another device is visible", delivery.id())

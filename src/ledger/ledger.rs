@@ -163,6 +163,7 @@ impl Ledger {
             effects,
             responses: &mut self.storage_effects.responses,
             bytes_left,
+            sender_tags: None,
         };
         // Campaign changes come first, so that a withdrawn delivery ends as withdrawn rather than expired, and an end
         // time that moved earlier takes effect immediately.
@@ -242,6 +243,7 @@ impl Ledger {
             effects,
             responses: &mut self.storage_effects.responses,
             bytes_left: 0,
+            sender_tags: None,
         });
     }
 

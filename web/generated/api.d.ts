@@ -1708,6 +1708,9 @@ export interface components {
             device: string;
             lease_until?: number | null;
             node?: string | null;
+            tags?: {
+                [key: string]: (string | number | boolean) | (string | number | boolean)[];
+            };
             visible: boolean;
         };
         DiskAnswer: {

@@ -2,6 +2,7 @@
 //! types. See [`super::delivery_responses`] for deliveries and outcomes.
 
 use serde::Serialize;
+use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
 use crate::ledger::model::ids::{EngagementId, UserId};
@@ -195,6 +196,10 @@ pub(crate) struct DeviceBody {
     /// Present if the connection was lost. The device keeps its deliveries until this time.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lease_until: Option<u64>,
+    /// The tags of the device's token. Absent if it has none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(schema_with = enums::attributes)]
+    pub tags: Option<Box<RawValue>>,
 }
 
 /// Size of a user's replay buffer.

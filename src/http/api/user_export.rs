@@ -55,6 +55,9 @@ pub(crate) struct UserExport<'a> {
     pub merged_ids: Vec<UserId>,
     #[schema(schema_with = enums::attributes)]
     pub tags: Box<RawValue>,
+    /// Other token tags, with which open campaigns were offered. Absent if there are none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub offered_tags: Vec<OfferedTags>,
     #[schema(schema_with = enums::stored_attributes)]
     pub attributes: Map<String, Value>,
     pub triggers: Vec<TriggerCount>,
@@ -84,6 +87,14 @@ pub(crate) struct UserExport<'a> {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = true)]
     pub outcomes: Vec<OutcomeLine<'a>>,
+}
+
+/// The token tags of a device when it was offered a campaign.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub(crate) struct OfferedTags {
+    pub campaign: String,
+    #[schema(schema_with = enums::attributes)]
+    pub tags: Box<RawValue>,
 }
 
 /// The number of the user's events that count towards a campaign's trigger.
@@ -253,6 +264,7 @@ impl<'a> UserExport<'a> {
             campaigns,
             conversions,
             showings,
+            offered_tags,
         } = state;
         let assignment = |export: &CampaignExport| {
             let (campaign, variant) = (export.id.to_string(), export.variant.as_ref().map(ToString::to_string));
@@ -273,6 +285,10 @@ impl<'a> UserExport<'a> {
             merged_into,
             merged_ids,
             tags: tags.as_ref().and_then(raw_json).unwrap_or_else(empty_object),
+            offered_tags: offered_tags
+                .iter()
+                .map(|(id, tags)| OfferedTags { campaign: id.to_string(), tags: raw_json(tags).unwrap_or_else(empty_object) })
+                .collect(),
             attributes: attributes.to_json(),
             triggers: triggers.into_iter().map(|(id, count)| TriggerCount { campaign: id.to_string(), count }).collect(),
             experiments: campaigns.iter().filter_map(assignment).collect(),

@@ -84,6 +84,7 @@ pub(super) fn device_body(api: &Api, device: DeviceView) -> DeviceBody {
         visible: device.visible,
         connected_at: device.connected_at.0,
         lease_until: device.lease_until.map(|at| at.0),
+        tags: device.tags.as_ref().and_then(raw_json),
     }
 }
 

@@ -60,7 +60,8 @@ async fn user_includes_shard_owner_window_devices_and_buffer() {
     let node = node();
     let connection = ConnectionId { edge: EdgeId(2), number: 1 };
     let window = Window { id: "w1a".parse().unwrap(), opened_at: LedgerTime(5), closes_at: LedgerTime(9) };
-    let devices = vec![DeviceView { device: device("d1"), connection, visible: true, connected_at: LedgerTime(6), lease_until: None }];
+    let devices =
+        vec![DeviceView { device: device("d1"), connection, visible: true, connected_at: LedgerTime(6), lease_until: None, tags: None }];
     node.read.change(|facts| {
         facts.users.insert(user(), UserView { window: Some(window), devices, buffered_count: 3, buffered_bytes: 700 });
     });

@@ -77,8 +77,9 @@ impl Ledger {
             self.schedule_cleanup();
         }
         // The new rules may select other users, withdraw offers, convert requests and tick items.
-        let affects_users =
-            Comparison::of(version) != Comparison::of(version_before) || version.requests_lapse() != version_before.requests_lapse();
+        let affects_users = Comparison::of(version) != Comparison::of(version_before)
+            || version.requests_lapse() != version_before.requests_lapse()
+            || version.tags_belong_to_devices() != version_before.tags_belong_to_devices();
         if affects_users && self.campaigns.changes() > 0 {
             self.campaigns.start_sweep();
         }

@@ -63,7 +63,7 @@ pub(crate) fn with_missing_ticks(user: &User, context: &Context<'_>, delivery: &
     let is_completed = |id: &EngagementId| context.campaigns.get(id).is_some_and(|other| follow_up::has_completed(user, other));
     // Released views take such a tick as proof of a showing. Until the showing, they read `done` from the payload.
     let ticks_done = context.settings.version.ticks_done_items() && delivery.is_seen();
-    let values = ticks_done.then(|| deliveries::personal_values(user, context, delivery)).flatten();
+    let values = ticks_done.then(|| deliveries::personal_values(user, context, delivery, user.last_offered_tags(delivery))).flatten();
     let is_done = |done: &str| values.as_ref().is_some_and(|values| personalize::yields_true(done, values));
     let is_earned = |item: &&Item| {
         item.is_ticked_in(&stored)

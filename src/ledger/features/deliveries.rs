@@ -3,7 +3,7 @@
 //! They are ordinary deliveries that are created when a campaign reaches the user, updated in place when it is edited,
 //! and withdrawn when it is withdrawn.
 
-use super::{eligibility, event_values, experiments, follow_up, imports, requests, triggers, unfinished};
+use super::{device_tags, eligibility, event_values, experiments, follow_up, imports, requests, triggers, unfinished};
 use crate::ledger::campaign::registry::{Campaigns, Due, KNOWN_MAX, Listable};
 use crate::ledger::capacity::BulkRoom;
 use crate::ledger::model::effect::PersonalValues;
@@ -12,6 +12,7 @@ use crate::ledger::model::{Content, EngagementId, LedgerTime, Millis, Settings, 
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 use crate::ledger::targeting::attributes::Attributes;
 use crate::ledger::targeting::recorded::EVENT_PREFIX;
+use crate::ledger::targeting::tags::Tags;
 use crate::ledger::user::state::buffer::ReplayBuffer;
 use crate::ledger::user::state::evaluated_change::EvaluatedChange;
 use crate::ledger::user::state::profile::Listing;
@@ -113,7 +114,7 @@ pub(crate) fn join_campaigns(user: &mut User, context: &mut Context<'_>) {
         }
         // Every attach repeats this evaluation. A listed user's delivery waits for a matching device instead.
         let is_listed = context.campaigns.is_running_with_list(&id, context.at);
-        if !is_listed && !context.campaigns.device_filter(&id, context.at, context.settings.version).accepts_any(&user.devices) {
+        if !is_listed && !has_device_for(user, context, &id) {
             continue;
         }
         // Retry on the next command, when there may be room.
@@ -132,6 +133,17 @@ pub(crate) fn join_campaigns(user: &mut User, context: &mut Context<'_>) {
     follow_up::schedule(user, context);
     imports::schedule(user, context);
     user.evaluated_change = EvaluatedChange::complete(context.campaigns.changes());
+}
+
+/// Returns whether one attached device passes both the `show_on` and the audience of a campaign that selects the user.
+fn has_device_for(user: &User, context: &Context<'_>, id: &EngagementId) -> bool {
+    let mut filter = context.campaigns.device_filter(id, context.at, context.settings.version);
+    if user.has_mixed_tags()
+        && let Some(campaign) = context.campaigns.get(id)
+    {
+        filter.excluded = device_tags::devices_outside_audience(user, &eligibility::subject_of(user, context), campaign);
+    }
+    filter.accepts_any(&user.devices)
 }
 
 /// Returns whether an open delivery, a record of this ID, an import or the control group blocks the campaign.
@@ -317,19 +329,20 @@ pub(crate) fn leave_lists(user: &mut User, context: &mut Context<'_>) {
     }
 }
 
-/// Returns the user's values if the delivery's campaign is personalised. A token tag overrides an attribute. A `$event`
-/// name has a value only from the delivery's event.
-pub(crate) fn personal_values(user: &User, context: &Context<'_>, delivery: &Delivery) -> Option<PersonalValues> {
+/// Returns the values for a device with these tags, if the delivery's campaign is personalised. A tag overrides an
+/// attribute. A `$event` name has a value only from the delivery's event.
+pub(crate) fn personal_values(user: &User, context: &Context<'_>, delivery: &Delivery, tags: Option<&Tags>) -> Option<PersonalValues> {
     let stored = (delivery.is_of_campaign() || delivery.is_test).then(|| context.campaigns.by_id.get(&delivery.id()))??;
     let names = &stored.snapshot.campaign.spec().options.personalize;
     let unlisted = if context.settings.version.fills_unlisted_placeholders() { stored.unlisted_names.as_slice() } else { &[] };
     if names.is_empty() && unlisted.is_empty() {
         return None;
     }
-    let tags = user.profile.as_ref().and_then(|profile| profile.tags.as_ref()).map(Attributes::from_tags);
+    let tag_values = tags.map(Attributes::from_tags);
     let value = |name: &str| match name.strip_prefix(EVENT_PREFIX).filter(|_| context.settings.version.fills_event_placeholders()) {
         Some(property) => event_values::find(user, &delivery.id(), delivery.window)?.get(property).cloned(),
-        None => tags.as_ref().and_then(|tags| tags.get(name)).or_else(|| user.targeting()?.attributes.get(name)).cloned(),
+        None if device_tags::hides_attribute(tags, name, context.settings.version) => None,
+        None => tag_values.as_ref().and_then(|values| values.get(name)).or_else(|| user.targeting()?.attributes.get(name)).cloned(),
     };
     // Only the listed attributes may reach a device, so the others have no value.
     let values = names.iter().map(|name| (name.clone(), value(name))).chain(unlisted.iter().map(|name| (name.clone(), None)));

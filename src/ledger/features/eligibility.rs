@@ -4,11 +4,12 @@
 //! arrived, and because the user may become eligible again. The same applies to a user who has not begun to answer when
 //! the campaign's quota is filled, and to a campaign whose start has moved into the future.
 
+use super::device_tags;
 use super::selection::Subject;
 use crate::ledger::campaign::Campaign;
 use crate::ledger::campaign::registry::{Campaigns, has_started};
 use crate::ledger::model::engagement::CHECKLIST_KIND;
-use crate::ledger::model::{Content, LedgerTime, Version, WithdrawReason};
+use crate::ledger::model::{Content, DeviceId, LedgerTime, Version, WithdrawReason};
 use crate::ledger::responses::stops::has_only_stops;
 use crate::ledger::user::state::buffer::ReplayBuffer;
 use crate::ledger::user::{Context, Delivery, User};
@@ -24,7 +25,7 @@ impl Delivery {
         version.separates_stops_from_answers() && self.data().is_some_and(has_only_stops)
     }
 
-    fn is_begun(&self, version: Version) -> bool {
+    pub(super) fn is_begun(&self, version: Version) -> bool {
         self.step > 0 || (self.data().is_some() && !self.has_only_stops(version))
     }
 
@@ -43,9 +44,13 @@ pub(crate) fn is_still_targeted(user: &User, context: &Context<'_>, delivery: &D
     is_targeted(&subject_of(user, context), context, delivery)
 }
 
-/// Returns whether no device may keep the delivery.
-pub(crate) fn is_ineligible_for(user: &User, context: &Context<'_>, delivery: &Delivery) -> bool {
-    context.settings.version.requires_eligibility_until_shown() && !is_still_targeted(user, context, delivery)
+/// Returns whether the device may not keep the delivery.
+pub(crate) fn is_ineligible_for(user: &User, context: &Context<'_>, delivery: &Delivery, device: &DeviceId) -> bool {
+    context.settings.version.requires_eligibility_until_shown() && !may_keep(user, &subject_of(user, context), context, delivery, device)
+}
+
+fn may_keep(user: &User, subject: &Subject<'_>, context: &Context<'_>, delivery: &Delivery, device: &DeviceId) -> bool {
+    is_targeted(subject, context, delivery) && !device_tags::excluded_devices(user, subject, delivery).contains(device)
 }
 
 /// Returns whether the user has an unseen delivery that waits for the campaign's trigger, after an edit of the
@@ -65,18 +70,19 @@ pub(crate) fn withdraw_ineligible(user: &mut User, context: &mut Context<'_>) {
         return;
     }
     let subject = subject_of(user, context);
-    let is_ineligible = |delivery: &Delivery| !delivery.holders().is_empty() && !is_targeted(&subject, context, delivery);
-    let ineligible: Vec<usize> = (0..user.buffer.len()).filter(|index| is_ineligible(user.buffer.get(*index))).collect();
+    let mut ineligible = Vec::new();
+    for (index, delivery) in user.buffer.iter().enumerate() {
+        let holders = delivery.holders().iter().filter(|holder| !may_keep(user, &subject, context, delivery, &holder.device));
+        ineligible.extend(holders.map(|holder| (index, holder.device.clone())));
+    }
     if let Some(at) = next_eligibility_change(&user.buffer, &subject, context) {
         user.evaluate_campaigns_at(at);
     }
-    for index in ineligible {
+    for (index, device) in ineligible {
+        let Some(connection) = user.devices.connection_of(&device) else { continue };
         let delivery = user.buffer.get_mut(index);
-        for holder in delivery.holders().to_vec() {
-            let Some(connection) = user.devices.connection_of(&holder.device) else { continue };
-            context.send_withdraw(connection, delivery, delivery.release_reason(context));
-            delivery.demote_holder(&holder.device);
-        }
+        context.send_withdraw(connection, delivery, delivery.release_reason(context));
+        delivery.demote_holder(&device);
     }
 }
 

@@ -4,6 +4,7 @@
 //! | Question | File |
 //! |---|---|
 //! | Does a campaign select the user? | `selection` |
+//! | Whose token tags apply, if the devices have different ones? | `device_tags` |
 //! | When is its delivery created, updated or withdrawn? | `deliveries`, `eligibility` |
 //! | When does it repeat? | `rounds` |
 //! | Does the global cap hold it back? | `cap` |
@@ -20,6 +21,7 @@
 //! | How is a campaign shown as a test? | `test_delivery`, `picker` |
 
 pub(super) mod selection;
+pub(super) mod device_tags;
 pub(super) mod deliveries;
 pub(super) mod eligibility;
 pub(super) mod rounds;

@@ -1,6 +1,6 @@
 //! Decides when a delivery creates, updates or removes its response.
 
-use super::event_values;
+use super::{device_tags, event_values};
 use crate::ledger::model::{Ack, EngagementId, Payload, State, Version, WindowId};
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::responses::{Cause, Response, ResponseKey, ResponseRecord, StoreChange};
@@ -46,7 +46,10 @@ pub(crate) fn response_to(user: &User, context: &Context<'_>, delivery: &Deliver
         variant: context.campaigns.variant_id(&delivery.id(), delivery.arm),
         ..ResponseRecord::new(state, context.at)
     };
-    if collector.stores(&record) { with_key_and_attributes(user, context, &delivery.id(), delivery.window, record) } else { None }
+    if !collector.stores(&record) {
+        return None;
+    }
+    with_key_and_attributes(user, context, &delivery.id(), delivery.window, user.last_offered_tags(delivery), record)
 }
 
 /// Stores an answer that arrived after its delivery had settled.
@@ -63,22 +66,26 @@ pub(crate) fn record_late(user: &User, context: &mut Context<'_>, settled: &Sett
         variant: context.campaigns.variant_id(&settled.id, settled.arm),
         ..ResponseRecord::new(settled.state, context.at)
     };
-    if let Some(response) = with_key_and_attributes(user, context, &settled.id, settled.window, record) {
+    if let Some(response) = with_key_and_attributes(user, context, &settled.id, settled.window, user.shared_tags(), record) {
         context.put_response(response, Cause::User);
     }
 }
 
-/// Adds the key and the user's attributes to a record. Returns `None` if no campaign has this ID.
+/// Adds the key and the user's attributes to a record. `tags` apply unless an ack has brought its sender's. Returns
+/// `None` if no campaign has this ID.
 fn with_key_and_attributes(
     user: &User,
     context: &Context<'_>,
     id: &EngagementId,
     window: WindowId,
+    tags: Option<&Tags>,
     record: ResponseRecord,
 ) -> Option<Response> {
     let campaign = context.campaigns.get(id)?;
+    let tags = context.sender_tags.as_ref().or(tags).filter(|tags| !tags.is_empty());
     let value = |name: &str| match name.strip_prefix(EVENT_PREFIX).filter(|_| context.settings.version >= Version::EVENT_VALUES) {
         Some(property) => event_values::find(user, id, window)?.get(property),
+        None if device_tags::hides_attribute(tags, name, context.settings.version) => None,
         None => user.targeting()?.attributes.get(name),
     };
     // No result lists a record without data, and nobody can delete it. `ResponseRecord::after` adds the values later.
@@ -88,14 +95,13 @@ fn with_key_and_attributes(
         let is_withheld = withholds_event_values && name.starts_with(EVENT_PREFIX);
         Some((name.clone(), if is_withheld { serde_json::Value::Null } else { value.to_json() }))
     });
-    let record = ResponseRecord { attributes: with_tags(user, recorded.collect()), ..record };
+    let record = ResponseRecord { attributes: with_tags(tags, recorded.collect()), ..record };
     let key = ResponseKey { campaign: campaign.number, user: context.user.clone(), window };
     Some(Response { key, record })
 }
 
 /// Adds the token tags to the recorded values. Tags take precedence.
-fn with_tags(user: &User, mut object: serde_json::Map<String, serde_json::Value>) -> Option<Payload> {
-    let tags = user.profile.as_ref()?.tags.as_ref();
+fn with_tags(tags: Option<&Tags>, mut object: serde_json::Map<String, serde_json::Value>) -> Option<Payload> {
     if object.is_empty() {
         return tags.map(Tags::to_json);
     }

@@ -111,7 +111,7 @@ fn may_request(user: &User, context: &Context<'_>, device: &Device, campaign: &C
     let has_begun = user.buffer.of(campaign.id()).any(|delivery| delivery.is_seen() || delivery.is_exempt());
     campaign.spec().options.on_request.is_some()
         && context.campaigns.device_filter(campaign.id(), context.at, context.settings.version).accepts(&device.context)
-        && (has_begun || eligibility::subject_of(user, context).is_in_audience(Criteria::of(campaign)))
+        && (has_begun || eligibility::subject_of(user, context).with_tags(user.tags_of(device)).is_in_audience(Criteria::of(campaign)))
 }
 
 /// Returns whether the device can hold the campaign, with one delivery more than its `max_in_flight`.

@@ -10,8 +10,8 @@ use std::sync::Arc;
 
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-use super::follow_up;
 use super::triggers::{Progress, Stage};
+use super::{device_tags, follow_up};
 use crate::ledger::campaign::experiment::Goal;
 use crate::ledger::campaign::options::ROLLOUT_ALL;
 use crate::ledger::campaign::registry::{Campaigns, Presence};
@@ -67,14 +67,17 @@ pub(crate) struct Subject<'a> {
     pub(super) campaigns: &'a Campaigns,
     /// Prepared when the first condition needs them.
     inputs: OnceCell<Inputs>,
+    /// The user on the connected devices whose tags are not `tags`. One match is enough for an audience.
+    elsewhere: Vec<Subject<'a>>,
 }
 
 impl<'a> Subject<'a> {
     pub fn of(id: &'a UserId, user: &'a User, campaigns: &'a Campaigns, at: LedgerTime, version: Version) -> Subject<'a> {
         let presence = if user.devices.is_present() { Presence::Connected } else { Presence::Offline };
         let profile = user.profile.as_deref();
-        let tags = profile.and_then(|profile| profile.tags.as_ref());
-        Subject {
+        let mut connected_tags = user.devices.iter().filter(|device| device.is_present()).map(|device| user.tags_of(device));
+        let tags = connected_tags.next().unwrap_or_else(|| user.shared_tags());
+        let mut subject = Subject {
             id,
             at,
             version,
@@ -85,7 +88,17 @@ impl<'a> Subject<'a> {
             user: Some(user),
             campaigns,
             inputs: OnceCell::new(),
+            elsewhere: Vec::new(),
+        };
+        if user.has_mixed_tags() {
+            subject.elsewhere = connected_tags.filter(|other| *other != tags).map(|other| subject.with_tags(other)).collect();
         }
+        subject
+    }
+
+    /// Describes the user on a single device with these tags.
+    pub(crate) fn with_tags(&self, tags: Option<&'a Tags>) -> Subject<'a> {
+        Subject { tags, inputs: OnceCell::new(), elsewhere: Vec::new(), ..*self }
     }
 
     /// Describes the user as they will be once a device has connected with this hello.
@@ -108,12 +121,15 @@ impl<'a> Subject<'a> {
             user: Some(user),
             campaigns,
             inputs: OnceCell::new(),
+            elsewhere: Vec::new(),
         }
     }
 
     /// Prepares only these tags, attributes and histories, for a subject that is tested against a single audience.
     pub(crate) fn limited_to(self, names: &BTreeSet<String>, followed: &[EngagementId]) -> Subject<'a> {
-        Subject { inputs: OnceCell::from(self.prepare(|name| names.contains(name), followed.iter())), ..self }
+        let inputs = OnceCell::from(self.prepare(|name| names.contains(name), followed.iter()));
+        let elsewhere = self.elsewhere.into_iter().map(|other| other.limited_to(names, followed)).collect();
+        Subject { inputs, elsewhere, ..self }
     }
 
     pub(crate) fn inputs(&self) -> &Inputs {
@@ -126,7 +142,8 @@ impl<'a> Subject<'a> {
         let histories = followed
             .filter_map(|campaign| Some((campaign.id().clone(), follow_up::history_of(self.user?, campaign, self).compared(comparison))));
         let attributes = self.profile.and_then(|profile| profile.targeting.as_ref()).map(|targeting| &targeting.attributes);
-        Inputs::selected(self.tags.map(Attributes::from_tags).as_ref(), attributes, self.at, is_needed)
+        let is_input = |name: &str| is_needed(name) && !device_tags::hides_attribute(self.tags, name, self.version);
+        Inputs::selected(self.tags.map(Attributes::from_tags).as_ref(), attributes, self.at, is_input)
             .compared(comparison)
             .with_histories(histories.collect())
     }
@@ -155,7 +172,15 @@ impl<'a> Subject<'a> {
         self.exclusions(criteria).next().is_none()
     }
 
-    pub(super) fn is_in_audience(&self, Criteria { audience, campaign }: Criteria<'_>) -> bool {
+    pub(super) fn is_in_audience(&self, criteria: Criteria<'_>) -> bool {
+        self.on_each_device().any(|subject| subject.is_in_audience_here(criteria))
+    }
+
+    fn on_each_device(&self) -> impl Iterator<Item = &Subject<'a>> {
+        std::iter::once(self).chain(&self.elsewhere)
+    }
+
+    fn is_in_audience_here(&self, Criteria { audience, campaign }: Criteria<'_>) -> bool {
         match audience {
             _ if self.is_visitor && !campaign.is_some_and(|campaign| campaign.spec().options.is_for_visitors) => false,
             Audience::Everyone => true,
@@ -207,7 +232,9 @@ impl<'a> Subject<'a> {
     /// Returns the next time at which the user may enter or leave the audience only because time passes.
     pub(super) fn next_audience_change(&self, campaign: &Campaign) -> Option<LedgerTime> {
         match &campaign.spec().audience {
-            Audience::Match(condition) if condition.depends_on_time() => condition.next_change(self.inputs()),
+            Audience::Match(condition) if condition.depends_on_time() => {
+                self.on_each_device().filter_map(|subject| condition.next_change(subject.inputs())).min()
+            }
             _ => None,
         }
     }

@@ -197,7 +197,7 @@ pub struct Attach {
     /// hello or a reattach must not appear newer than a connection that the device opened since.
     #[serde(default)]
     pub waited: Millis,
-    /// The user's tags from the token.
+    /// The device's tags from the token.
     #[serde(default)]
     pub tags: Tags,
     /// The token's issue time in Unix seconds, or 0 if unknown.

@@ -149,6 +149,11 @@ impl Version {
         self >= Version::FOURTEENTH
     }
 
+    /// Each device has its own token tags, and an `account.*` tag hides the stored attributes of that prefix.
+    pub(crate) fn tags_belong_to_devices(self) -> bool {
+        self >= Version::FOURTEENTH
+    }
+
     /// A sign-out does not end after 90 days.
     pub(crate) fn keeps_sign_outs(self) -> bool {
         self >= Version::FOURTEENTH

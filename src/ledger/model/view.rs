@@ -67,6 +67,7 @@ pub struct MergeView {
 
 /// A device of a user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub struct DeviceView {
     pub device: DeviceId,
     pub connection: ConnectionId,
@@ -74,7 +75,11 @@ pub struct DeviceView {
     pub connected_at: LedgerTime,
     /// When the lease expires, if the device lost its connection.
     pub lease_until: Option<LedgerTime>,
+    /// Its token tags, as a JSON object. `None` if it has none, and before rule version 14.
+    #[serde(default)]
+    pub tags: Option<Payload>,
 }
+impl_extensible!(DeviceView, released: 5, first: &'de str, as_released: |device| device.tags.is_none());
 
 /// A delivery, as returned by the HTTP API.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

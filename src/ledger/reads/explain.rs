@@ -15,12 +15,14 @@ use crate::ledger::features::imports::Import;
 use crate::ledger::features::selection::{Criteria, Exclusion, Subject};
 use crate::ledger::features::targeting::Targeting;
 use crate::ledger::features::triggers::Stage;
-use crate::ledger::features::{cap, deliveries, experiments};
+use crate::ledger::features::{cap, deliveries, device_tags, experiments};
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::view::Waits;
-use crate::ledger::model::{EngagementId, LedgerTime, Millis, State, UserId};
+use crate::ledger::model::{DeviceId, EngagementId, LedgerTime, Millis, State, UserId};
 use crate::ledger::targeting::number::Number;
-use crate::ledger::user::{Delivery, User};
+use crate::ledger::targeting::tags::Tags;
+use crate::ledger::user::device_filter::DeviceFilter;
+use crate::ledger::user::{Delivery, Device, User};
 
 /// The main reason why a campaign is or is not shown to a user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -104,6 +106,7 @@ impl Ledger {
                 Some(import) => format!("{detail}. In addition, {IMPORTED} {} ago", approximately(at.since(import.at))),
                 None => detail.into_owned(),
             };
+            let detail = detail + &inquiry.matching_devices(campaign, cause).unwrap_or_default();
             Explanation { id: campaign.id().clone(), name: campaign.spec().options.name.clone(), cause, detail }
         };
         all.into_iter().map(explain).collect()
@@ -126,7 +129,8 @@ impl Inquiry<'_> {
         if let Some(delivery) = self.user.buffer.of(campaign.id()).next() {
             let storage = storage().filter(|_| delivery.state == State::Queued);
             let finding = storage.or_else(|| self.withheld(campaign, delivery));
-            let device = || self.no_matching_device(campaign).filter(|_| delivery.holders().is_empty());
+            let excluded = device_tags::excluded_devices(self.user, &self.subject, delivery);
+            let device = || self.no_matching_device(campaign, excluded).filter(|_| delivery.holders().is_empty());
             return finding.or_else(device).unwrap_or_else(|| self.open(campaign, delivery));
         }
         if experiments::is_in_control(&self.user.participations, campaign) {
@@ -134,16 +138,18 @@ impl Inquiry<'_> {
         }
         let finding = self.settled(campaign).or_else(storage).or_else(|| self.excluded(campaign));
         let finding = finding.or_else(|| self.untriggered(campaign).filter(|_| !self.subject.has_unused_trigger(campaign)));
-        finding.or_else(|| self.no_matching_device(campaign)).unwrap_or(match self.subject.presence {
-            _ if self.ledger.capacity() == Capacity::Full => LEDGER_FULL,
-            _ if self.ledger.campaigns.is_blocked_for(campaign.id(), &self.subject) => NO_ROOM_FOR_VISITORS,
-            _ if self.subject.is_visitor && !self.ledger.has_room_for_visitor() => NO_ROOM_FOR_VISITORS,
-            Presence::Offline => self.offline(campaign),
-            Presence::Connected if !campaign.spec().options.variants.is_empty() => {
-                (Cause::Open, "the user matches and gets a variant by the next page view".into())
-            }
-            Presence::Connected => (Cause::Open, "the user matches and is offered the campaign by the next page view".into()),
-        })
+        finding.or_else(|| self.no_matching_device(campaign, self.devices_with_other_tags(campaign))).unwrap_or(
+            match self.subject.presence {
+                _ if self.ledger.capacity() == Capacity::Full => LEDGER_FULL,
+                _ if self.ledger.campaigns.is_blocked_for(campaign.id(), &self.subject) => NO_ROOM_FOR_VISITORS,
+                _ if self.subject.is_visitor && !self.ledger.has_room_for_visitor() => NO_ROOM_FOR_VISITORS,
+                Presence::Offline => self.offline(campaign),
+                Presence::Connected if !campaign.spec().options.variants.is_empty() => {
+                    (Cause::Open, "the user matches and gets a variant by the next page view".into())
+                }
+                Presence::Connected => (Cause::Open, "the user matches and is offered the campaign by the next page view".into()),
+            },
+        )
     }
 
     fn not_running(&self, campaign: &Campaign) -> Option<Finding> {
@@ -221,6 +227,7 @@ impl Inquiry<'_> {
     fn open(&self, campaign: &Campaign, delivery: &Delivery) -> Finding {
         let (user, at) = (self.user, self.subject.at);
         let holder = delivery.holders().iter().find(|holder| holder.deferral.is_none());
+        let filter = self.device_filter(campaign, device_tags::excluded_devices(user, &self.subject, delivery));
         match (views::waits(user, &self.ledger.campaigns, delivery, at, self.ledger.settings.version), holder) {
             (Some(Waits::Cap(Some(until))), _) => {
                 let detail = format!("the user has reached the global cap; it can be shown in {}", self.until(until));
@@ -242,17 +249,10 @@ impl Inquiry<'_> {
             (None, Some(holder)) => (Cause::Open, format!("it was offered to device {}, which has not shown it yet", holder.device).into()),
             (None, None) if delivery.is_seen() => (Cause::Open, "the user has seen it and can continue on the next visit".into()),
             (None, None) if self.subject.presence == Presence::Offline => self.offline(campaign),
-            (None, None) if user.devices.iter().any(|device| device.is_in_grace_period()) => {
+            (None, None) if user.devices.iter().any(|device| device.is_in_grace_period() && !filter.excluded.contains(&device.id)) => {
                 (Cause::Open, "it waits a few seconds for the device that the user used last".into())
             }
-            (None, None)
-                if self
-                    .ledger
-                    .campaigns
-                    .device_filter(&delivery.id(), at, self.ledger.settings.version)
-                    .active(&user.devices)
-                    .is_none() =>
-            {
+            (None, None) if filter.active(&user.devices).is_none() => {
                 (Cause::Offline, "the app is not visible on any of the user's devices that can show it".into())
             }
             (None, None) => (Cause::Open, "it waits until the user's device can take another engagement".into()),
@@ -337,25 +337,58 @@ impl Inquiry<'_> {
                 Some("the audience tests an answer of a response that was deleted, or of an imported completion".to_owned())
             }
             _ if self.unchecked_audience(campaign).is_some() => None,
-            Audience::Match(condition) => condition.mismatch(self.subject.inputs()),
-            Audience::Tags(required) => self.missing_tag(required),
+            Audience::Match(_) | Audience::Tags(_) if self.user.has_mixed_tags() && self.subject.presence == Presence::Connected => {
+                self.mismatch_on_each_device(campaign)
+            }
+            Audience::Match(_) | Audience::Tags(_) => mismatch(campaign, &self.subject),
             Audience::Everyone | Audience::Listed => Some("the user is not on the campaign's list".to_owned()),
         }
     }
 
-    fn no_matching_device(&self, campaign: &Campaign) -> Option<Finding> {
-        let filter = self.ledger.campaigns.device_filter(campaign.id(), self.subject.at, self.ledger.settings.version);
-        let device = self.user.devices.iter().find(|device| device.is_present()).filter(|_| !filter.accepts_any(&self.user.devices))?;
-        let mismatch = filter.show_on.as_ref()?.mismatch(&filter.inputs(&device.context))?;
-        Some((Cause::Device, format!("no connected device can show it. On device {}, {mismatch}", device.id).into()))
+    fn connected_devices(&self) -> impl Iterator<Item = &Device> {
+        self.user.devices.iter().filter(|device| device.is_present())
     }
 
-    fn missing_tag(&self, required: &BTreeMap<String, BTreeSet<String>>) -> Option<String> {
-        let tags = self.subject.tags;
-        let (key, values) = required.iter().find(|(key, values)| !tags.is_some_and(|tags| tags.has_any(key, values)))?;
-        let actual: Vec<&str> = tags.iter().flat_map(|tags| tags.values(key)).collect();
-        let actual = if actual.is_empty() { "not set".to_owned() } else { actual.join(", ") };
-        Some(format!("the tag {key} is {actual}; the campaign requires {}", Vec::from_iter(values.iter().cloned()).join(" or ")))
+    fn device_filter(&self, campaign: &Campaign, excluded: Vec<DeviceId>) -> DeviceFilter {
+        DeviceFilter { excluded, ..self.ledger.campaigns.device_filter(campaign.id(), self.subject.at, self.ledger.settings.version) }
+    }
+
+    /// Returns the devices outside the audience, if the user's devices have different tags.
+    fn devices_with_other_tags(&self, campaign: &Campaign) -> Vec<DeviceId> {
+        if self.user.has_mixed_tags() { device_tags::devices_outside_audience(self.user, &self.subject, campaign) } else { Vec::new() }
+    }
+
+    /// Names the devices in the audience, as the end of a sentence, if other connected devices are outside it.
+    fn matching_devices(&self, campaign: &Campaign, cause: Cause) -> Option<String> {
+        if matches!(cause, Cause::Draft | Cause::Ended | Cause::Settled | Cause::Audience) {
+            return None;
+        }
+        let outside = self.devices_with_other_tags(campaign);
+        let matching =
+            Vec::from_iter(self.connected_devices().filter(|device| !outside.contains(&device.id)).map(|device| device.id.as_str()));
+        let is_partial = !matching.is_empty() && matching.len() < self.connected_devices().count();
+        is_partial.then(|| format!(". The audience matches only the token tags of device {}", matching.join(" and device ")))
+    }
+
+    fn mismatch_on_each_device(&self, campaign: &Campaign) -> Option<String> {
+        let describe = |device: &Device| {
+            Some(format!(". On device {}, {}", device.id, mismatch(campaign, &self.subject.with_tags(self.user.tags_of(device)))?))
+        };
+        let mismatches: String = self.connected_devices().filter_map(describe).collect();
+        (!mismatches.is_empty()).then(|| format!("no connected device is in the audience{mismatches}"))
+    }
+
+    /// Describes why no connected device can get the campaign. The tags of the `excluded` ones keep it from them.
+    fn no_matching_device(&self, campaign: &Campaign, excluded: Vec<DeviceId>) -> Option<Finding> {
+        let filter = self.device_filter(campaign, excluded);
+        if filter.accepts_any(&self.user.devices) {
+            return None;
+        }
+        let Some(device) = self.connected_devices().find(|device| !filter.excluded.contains(&device.id)) else {
+            return Some((Cause::Audience, self.mismatch_on_each_device(campaign)?.into()));
+        };
+        let mismatch = filter.show_on.as_ref()?.mismatch(&filter.inputs(&device.context))?;
+        Some((Cause::Device, format!("no connected device can show it. On device {}, {mismatch}", device.id).into()))
     }
 
     fn untriggered(&self, campaign: &Campaign) -> Option<Finding> {
@@ -381,6 +414,22 @@ impl Inquiry<'_> {
     fn since(&self, time: LedgerTime) -> String {
         approximately(self.subject.at.since(time))
     }
+}
+
+/// Describes why the subject's tags and attributes are outside the campaign's audience.
+fn mismatch(campaign: &Campaign, subject: &Subject<'_>) -> Option<String> {
+    match &campaign.spec().audience {
+        Audience::Match(condition) => condition.mismatch(subject.inputs()),
+        Audience::Tags(required) => missing_tag(subject.tags, required),
+        Audience::Everyone | Audience::Listed => None,
+    }
+}
+
+fn missing_tag(tags: Option<&Tags>, required: &BTreeMap<String, BTreeSet<String>>) -> Option<String> {
+    let (key, values) = required.iter().find(|(key, values)| !tags.is_some_and(|tags| tags.has_any(key, values)))?;
+    let actual: Vec<&str> = tags.iter().flat_map(|tags| tags.values(key)).collect();
+    let actual = if actual.is_empty() { "not set".to_owned() } else { actual.join(", ") };
+    Some(format!("the tag {key} is {actual}; the campaign requires {}", Vec::from_iter(values.iter().cloned()).join(" or ")))
 }
 
 /// Rounds a duration to the largest unit of which it has at least two.

@@ -26,7 +26,7 @@ pub struct UserState {
     pub merged_into: Option<UserId>,
     /// The IDs that were merged into this one.
     pub merged_ids: Vec<UserId>,
-    /// The token tags, as a JSON object.
+    /// The tags of the latest token, as a JSON object.
     pub tags: Option<Payload>,
     /// Tokens issued before this time, in Unix seconds, are rejected.
     pub signed_out_before: Option<u64>,
@@ -49,14 +49,18 @@ pub struct UserState {
     /// The showings that the global cap counts.
     #[serde(default)]
     pub showings: Vec<LedgerTime>,
+    /// The other token tags with which open deliveries were offered, as JSON objects.
+    #[serde(default)]
+    pub offered_tags: Vec<(EngagementId, Payload)>,
 }
 impl_extensible!(
     UserState,
     released: 0,
     first: u64,
     as_released: |_| false,
-    until 11: |state| state.campaigns.is_empty() && state.showings.is_empty(),
-    until 12: |state| state.conversions.is_empty() && state.showings.is_empty()
+    until 11: |state| state.campaigns.is_empty() && state.showings.is_empty() && state.offered_tags.is_empty(),
+    until 12: |state| state.conversions.is_empty() && state.showings.is_empty() && state.offered_tags.is_empty(),
+    until 14: |state| state.offered_tags.is_empty()
 );
 
 /// A user's assignment and remembered result in one campaign.
@@ -140,6 +144,16 @@ impl Ledger {
     }
 }
 
+fn offered_tags(user: &User) -> Vec<(EngagementId, Payload)> {
+    let mut all = Vec::new();
+    for delivery in user.buffer.iter() {
+        let tags = delivery.offered_tags.iter().flat_map(|offered| offered.iter());
+        all.extend(tags.filter(|tags| !tags.is_empty() && Some(*tags) != user.shared_tags()).map(|tags| (delivery.id(), tags.to_json())));
+    }
+    all.dedup();
+    all
+}
+
 fn user_state(user: &User, campaigns: &Campaigns, at: LedgerTime, version: Version) -> UserState {
     let profile = user.profile.as_deref().cloned().unwrap_or_default();
     let contents = user.buffer.iter().filter(|delivery| delivery.device().is_none() && !delivery.is_test).map(|delivery| &delivery.content);
@@ -151,7 +165,7 @@ fn user_state(user: &User, campaigns: &Campaigns, at: LedgerTime, version: Versi
         signed_out_before: profile.signed_out.map(|signed_out| signed_out.before),
         listed_in: profile.listed.iter().map(|listing| listing.id.clone()).collect(),
         shown: profile.groups.iter().flat_map(|group| group.entries()).collect(),
-        devices: views::user_view(user).devices,
+        devices: views::user_view(user, version).devices,
         deliveries: views::all_delivery_views(user, campaigns, at, version),
         campaigns: user.participations.iter().filter_map(|own| CampaignExport::of(own, campaigns)).collect(),
         conversions: user
@@ -160,6 +174,7 @@ fn user_state(user: &User, campaigns: &Campaigns, at: LedgerTime, version: Versi
             .filter_map(|own| Some((campaigns.by_number(own.campaign_number)?.id().clone(), own.assignment?.conversion?.at?)))
             .collect(),
         showings: user.targeting().and_then(|targeting| Some(targeting.showings.as_ref()?.times.clone())).unwrap_or_default(),
+        offered_tags: offered_tags(user),
         payloads: contents.filter(|content| content.campaign().is_none()).map(|content| (content.id(), content.payload())).collect(),
         attributes: user.targeting().map(|targeting| targeting.attributes.clone()).unwrap_or_default(),
         triggers: user.targeting().iter().flat_map(|it| &it.progress).map(|progress| (progress.campaign.clone(), progress.count)).collect(),

@@ -80,7 +80,10 @@ impl Ledger {
     /// Returns the user's status, or `None` if the user is unknown or erased.
     #[must_use]
     pub fn user(&self, user: &UserId) -> Option<UserView> {
-        self.user_with_campaign_changes(user).as_deref().filter(|user| !user.is_forgotten()).map(views::user_view)
+        self.user_with_campaign_changes(user)
+            .as_deref()
+            .filter(|user| !user.is_forgotten())
+            .map(|user| views::user_view(user, self.settings.version))
     }
 
     /// Returns the user with pending campaign changes applied, so that reads do not depend on the sweep's progress.

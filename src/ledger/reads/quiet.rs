@@ -33,7 +33,7 @@ impl Ledger {
         }
         let is_quiet = match command {
             Command::Attach { attach, .. } | Command::AttachWithUse { attach, .. } => {
-                is_routine_attach(user, attach, at)
+                is_routine_attach(user, attach, at, self.settings.version)
                     && !self.is_token_revoked(id, user, attach, at)
                     && !self.has_campaign_for(id, user, attach, at)
             }
@@ -92,7 +92,7 @@ fn is_held_back(delivery: &Delivery, user: &User, campaigns: &Campaigns, at: Led
 }
 
 /// Returns whether the attach is an empty hello or a token renewal from the user's only device.
-fn is_routine_attach(user: &User, attach: &Attach, at: LedgerTime) -> bool {
+fn is_routine_attach(user: &User, attach: &Attach, at: LedgerTime, version: Version) -> bool {
     // Acks need confirms, and the deliveries that a client has open must be reconciled with the ledger.
     if !attach.acks.is_empty() || !attach.open.is_empty() {
         return false;
@@ -107,9 +107,9 @@ fn is_routine_attach(user: &User, attach: &Attach, at: LedgerTime) -> bool {
     if other_device_count > 0 {
         return false;
     }
-    // The prediction of campaigns uses the token's tags, but the ledger ignores the tags of an older token.
+    // The prediction of campaigns uses the token's tags, but rule version 13 ignores the tags of an older token.
     let device_issued_at = known_device.map_or(0, |device| device.issued_at);
-    if attach.issued_at < user.tags_issued_at.max(device_issued_at) {
+    if !version.tags_belong_to_devices() && attach.issued_at < user.tags_issued_at.max(device_issued_at) {
         return false;
     }
     match attach.greeting {

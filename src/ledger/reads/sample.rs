@@ -193,12 +193,12 @@ impl Sample {
 
 impl AudienceCounts {
     fn record_names(&mut self, names: &BTreeSet<String>, user: &User) {
-        let tags = user.profile.as_ref().and_then(|profile| profile.tags.as_ref());
+        let all_tags = || user.devices.iter().filter_map(|device| device.own_tags.as_deref()).chain(user.shared_tags());
         for name in names {
             if !self.stored_names.contains(name) && user.targeting().is_some_and(|targeting| targeting.attributes.get(name).is_some()) {
                 self.stored_names.insert(name.clone());
             }
-            if !self.tag_names.contains(name) && tags.is_some_and(|tags| tags.values(name).next().is_some()) {
+            if !self.tag_names.contains(name) && all_tags().any(|tags| tags.values(name).next().is_some()) {
                 self.tag_names.insert(name.clone());
             }
         }

@@ -7,6 +7,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
+use crate::ledger::features::device_tags;
+use crate::ledger::model::Version;
 use crate::ledger::targeting::attributes::Attributes;
 use crate::ledger::user::User;
 
@@ -44,9 +46,10 @@ pub enum ValueType {
 }
 
 impl AttributeUsage {
-    /// Counts the values that a condition would see: a tag overrides the stored attribute of the same name.
+    /// Counts the values that a condition would see on the device that attached last: a tag overrides the stored attribute of the same name.
     pub(crate) fn add_user(&mut self, user: &User) {
         let mut values = user.targeting().map(|targeting| targeting.attributes.to_json()).unwrap_or_default();
+        values.retain(|name, _| !device_tags::hides_attribute(user.shared_tags(), name, Version::NEWEST));
         values.extend(user.profile.iter().flat_map(|profile| &profile.tags).flat_map(|tags| Attributes::from_tags(tags).to_json()));
         for (name, value) in values {
             let (kind, items) = match value {

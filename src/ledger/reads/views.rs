@@ -5,16 +5,18 @@ use crate::ledger::features::cap;
 use crate::ledger::model::command::Visibility;
 use crate::ledger::model::view::{DeliveryView, DeviceView, OpenView, UserView, Waits};
 use crate::ledger::model::{Content, EngagementId, LedgerTime, Scope, Version};
+use crate::ledger::targeting::tags::Tags;
 use crate::ledger::user::groups::GroupWait;
 use crate::ledger::user::{Delivery, Settled, Spread, User};
 
-pub(super) fn user_view(user: &User) -> UserView {
+pub(super) fn user_view(user: &User, version: Version) -> UserView {
     let devices = user.devices.iter().filter(|device| !device.is_link).map(|device| DeviceView {
         device: device.id.clone(),
         connection: device.connection,
         visible: device.visibility == Visibility::Visible,
         connected_at: device.connected_at,
         lease_until: device.lease_until,
+        tags: user.tags_of(device).filter(|_| version.tags_belong_to_devices()).map(Tags::to_json),
     });
     UserView {
         window: user.window,

@@ -14,7 +14,7 @@ const KEY_SEPARATOR: char = '\u{1f}';
 /// Terminates a value.
 const PAIR_TERMINATOR: char = '\u{1e}';
 
-/// A user's tags, stored as one string to save memory. `Debug` prints only the length.
+/// A token's tags, stored as one string to save memory. `Debug` prints only the length.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Tags(Box<str>);

@@ -10,6 +10,7 @@ use crate::ledger::hooks::{self, Amendment};
 use crate::ledger::model::reply::{AckReply, Confirm};
 use crate::ledger::model::{Ack, Action, By, DeviceId, State};
 use crate::ledger::outcomes::outcome::OutcomeKind;
+use crate::ledger::targeting::tags::Tags;
 
 /// What an ack has changed in an open delivery.
 pub(crate) struct Progress {
@@ -44,10 +45,26 @@ pub(crate) enum Carrier {
 impl User {
     /// Applies an ack or dismiss. If a merge replaced the delivery with its key, it applies to the replacement.
     pub fn ack(&mut self, context: &mut Context<'_>, by: &By, ack: &Ack, carrier: Carrier) -> AckReply {
-        match self.resolve_alias(&ack.id, ack.window, &by.device) {
-            Some(window) => self.route_ack(context, by, &Ack { window, ..ack.clone() }, carrier).about(ack.window),
+        self.ack_with_tags(context, by, ack, carrier, None)
+    }
+
+    /// Like [`User::ack`], with the tags of the attach that has carried the ack.
+    pub(super) fn ack_with_tags(
+        &mut self,
+        context: &mut Context<'_>,
+        by: &By,
+        ack: &Ack,
+        carrier: Carrier,
+        tags: Option<&Tags>,
+    ) -> AckReply {
+        let renamed = self.resolve_alias(&ack.id, ack.window, &by.device).map(|window| Ack { window, ..ack.clone() });
+        context.sender_tags = hooks::sender_tags(self, context, &by.device, &renamed.as_ref().unwrap_or(ack).key(), tags);
+        let reply = match &renamed {
+            Some(renamed) => self.route_ack(context, by, renamed, carrier).about(ack.window),
             None => self.route_ack(context, by, ack, carrier),
-        }
+        };
+        context.sender_tags = None;
+        reply
     }
 
     /// Rejects the ack, or passes it to the open delivery or the record with its key.

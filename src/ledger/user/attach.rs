@@ -61,6 +61,7 @@ impl User {
             self.release_unattended_for(context, &attach.device);
         }
         self.reconcile_screen(context, attach, arrival);
+        hooks::review_screen(self, context, attach);
         self.make_offers(context);
         if is_use {
             self.mark_attended(&attach.device);
@@ -74,12 +75,16 @@ impl User {
         AttachReply::Attached { window, acks }
     }
 
-    /// Takes the user's tags from the newest token. A token without an issue time counts as the newest.
+    /// Stores the token's tags. Before rule version 14, the newest token sets them for all devices, and a token without
+    /// an issue time counts as the newest.
     fn update_tags(&mut self, context: &Context<'_>, attach: &Attach) {
         if context.link_campaign(&attach.device).is_some() {
             return;
         }
         self.evaluated_change.invalidate();
+        if context.settings.version.tags_belong_to_devices() {
+            return hooks::store_tags(self, attach);
+        }
         let newest = self
             .devices
             .iter()
@@ -89,7 +94,7 @@ impl User {
             .unwrap_or_default()
             .max(self.tags_issued_at);
         let is_older = attach.issued_at > 0 && newest > attach.issued_at;
-        if is_older && !mutant!(LastHelloTags) {
+        if is_older {
             return;
         }
         self.tags_issued_at = attach.issued_at;
@@ -106,14 +111,15 @@ impl User {
     }
 
     fn apply_acks(&mut self, context: &mut Context<'_>, attach: &Attach) -> Vec<AckReply> {
-        // A late answer may begin a response, which records the user's tags.
-        let has_tags = self.profile.as_ref().is_some_and(|profile| profile.tags.is_some());
-        if context.settings.version.keeps_offline_answers() && !attach.acks.is_empty() && !has_tags && self.devices.is_empty() {
+        // A late answer may begin a response, which records the shared tags under older rules.
+        let version = context.settings.version;
+        let records_shared_tags = version.keeps_offline_answers() && !version.tags_belong_to_devices();
+        if records_shared_tags && !attach.acks.is_empty() && self.shared_tags().is_none() && self.devices.is_empty() {
             self.update_tags(context, attach);
         }
         let by = By::posted(attach.device.clone());
         let carrier = if attach.greeting == Greeting::Hello { Carrier::Hello } else { Carrier::Other };
-        attach.acks.iter().map(|ack| self.ack(context, &by, ack, carrier)).collect()
+        attach.acks.iter().map(|ack| self.ack_with_tags(context, &by, ack, carrier, Some(&attach.tags))).collect()
     }
 
     /// Checks the device limit. Devices on a lease have an equal allowance of their own, so that an unreliable network
@@ -156,6 +162,7 @@ impl User {
             context: attach.context.clone(),
             is_link: context.link_campaign(&attach.device).is_some(),
             usage: earlier.map_or(Usage::default(), |earlier| earlier.usage),
+            own_tags: None,
         };
         match arrival {
             // The device's lease has expired. A reattach is not user activity, so the device does not become the active

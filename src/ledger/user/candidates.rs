@@ -53,7 +53,7 @@ impl User {
         if !is_due || !delivery.may_be_offered() || !candidates.iter().any(has_capacity) {
             return None;
         }
-        let filter = DeviceFilter::of_delivery(delivery, context);
+        let filter = DeviceFilter::of_delivery(self, delivery, context);
         let active = delivery.is_single_holder().then(|| filter.active(&self.devices));
         let is_target = |candidate: &Candidate| match active {
             Some(active) => active.is_some_and(|active| active.id == candidate.device),
@@ -80,7 +80,7 @@ impl User {
         let may_move = delivery.is_single_holder() && !delivery.is_overdue(context.at);
         let holder = self.devices.get(&delivery.holders().first().filter(|_| may_move)?.device)?;
         let is_hidden = holder.is_attached() && !holder.is_visible();
-        (is_hidden && DeviceFilter::of_delivery(delivery, context).active(&self.devices).is_some()).then_some(holder)
+        (is_hidden && DeviceFilter::of_delivery(self, delivery, context).active(&self.devices).is_some()).then_some(holder)
     }
 
     /// Withdraws single-holder deliveries from hidden devices once another device that can show them is visible.

@@ -10,6 +10,7 @@ use crate::ledger::model::{
 use crate::ledger::outcomes::log::OutcomeLog;
 use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind, Reason};
 use crate::ledger::responses::StoreChange;
+use crate::ledger::targeting::tags::Tags;
 
 /// The time, settings and shared state for one command on one user.
 pub(crate) struct Context<'a> {
@@ -27,6 +28,8 @@ pub(crate) struct Context<'a> {
     pub campaigns: &'a mut Campaigns,
     /// Remaining capacity under the shard's memory limit.
     pub bytes_left: u64,
+    /// While an ack is applied, the tags that a new response records. Always `None` before rule version 14.
+    pub sender_tags: Option<Tags>,
 }
 
 /// The fields of an outcome that identify and describe the delivery.

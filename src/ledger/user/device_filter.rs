@@ -1,11 +1,12 @@
-//! Selects the devices that may be offered an engagement, by its `show_on` and by the device that requested it.
+//! Selects the devices that may be offered an engagement, by its `show_on`, their tags and the device that requested it.
 
 use super::state::device::Devices;
 use super::state::request::{Request, Stage};
-use super::{Context, Delivery, Device};
+use super::{Context, Delivery, Device, User};
 use crate::ledger::campaign::registry::Campaigns;
+use crate::ledger::hooks;
 use crate::ledger::model::engagement::CHECKLIST_KIND;
-use crate::ledger::model::{Content, EngagementId, LedgerTime, Version};
+use crate::ledger::model::{Content, DeviceId, EngagementId, LedgerTime, Version};
 use crate::ledger::targeting::condition::{Comparison, Condition, Inputs};
 use crate::ledger::targeting::device::{DeviceContext, web_only};
 
@@ -19,13 +20,15 @@ pub(crate) struct DeviceFilter {
     pub request: Option<Box<Request>>,
     /// Whether no other device is selected.
     pub is_on_demand: bool,
+    /// The devices whose token tags are outside the campaign's audience.
+    pub excluded: Vec<DeviceId>,
     pub at: LedgerTime,
     pub version: Version,
 }
 
 impl DeviceFilter {
     pub fn new(show_on: Option<Condition>, at: LedgerTime, version: Version) -> DeviceFilter {
-        DeviceFilter { show_on, link: None, request: None, is_on_demand: false, at, version }
+        DeviceFilter { show_on, link: None, request: None, is_on_demand: false, excluded: Vec::new(), at, version }
     }
 
     pub fn of(content: &Content, context: &Context<'_>) -> DeviceFilter {
@@ -35,12 +38,13 @@ impl DeviceFilter {
         }
     }
 
-    /// Like [`DeviceFilter::of`], and follows the delivery's request, which may come from the campaign's link.
-    pub(crate) fn of_delivery(delivery: &Delivery, context: &Context<'_>) -> DeviceFilter {
+    /// Like [`DeviceFilter::of`], and follows the devices' tags and the delivery's request, which may come from a link.
+    pub(crate) fn of_delivery(user: &User, delivery: &Delivery, context: &Context<'_>) -> DeviceFilter {
         DeviceFilter {
             link: delivery.content.campaign().filter(|_| delivery.is_requested),
             request: delivery.request.clone(),
             is_on_demand: delivery.is_on_demand(),
+            excluded: hooks::excluded_devices(user, context, delivery),
             ..DeviceFilter::of(&delivery.content, context)
         }
     }
@@ -59,7 +63,7 @@ impl DeviceFilter {
             Some(request) if device.is_link || self.is_on_demand => request.device == device.id,
             None if self.is_on_demand => false,
             None if device.is_link => device.id.link_campaign() == self.link,
-            _ => self.accepts(&device.context),
+            _ => !self.excluded.contains(&device.id) && self.accepts(&device.context),
         }
     }
 

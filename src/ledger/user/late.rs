@@ -1,6 +1,6 @@
 //! A *late answer* is data for a delivery that has settled without a completion. It is still stored (G12).
 //!
-//! A response that a late answer begins has the user's token tags only if the answer came in a hello or a device was
+//! A response that a late answer begins has its device's token tags only if the answer came in a hello or that device was
 //! connected. After a merge, a late answer is stored under the new ID. If the delivery had already settled with data
 //! under the old ID, that response stays as a duplicate.
 

@@ -4,7 +4,7 @@
 //! and outputs. Read `idempotency`, `publish`, `offer`, `ack` and `settle` first. The others refine them:
 //!
 //! - `attach`, `screen`, `detach`: connections, and reconciling what they show.
-//! - `candidates`, `device_filter`, `usage`: which device gets an offer.
+//! - `candidates`, `device_filter`, `usage`, `tags`: which device gets an offer.
 //! - `groups`, `defer`: deliveries that wait for their turn or their page.
 //! - `dismiss`, `answers`, `late`, `aliases`: snoozes, stale and late data, and keys that a merge has replaced.
 //! - `revise`, `withdraw`: a publisher changes, ends or resets a delivery.
@@ -22,6 +22,7 @@ mod attach;
 mod screen;
 mod detach;
 mod usage;
+mod tags;
 mod candidates;
 pub(super) mod device_filter;
 pub(super) mod groups;

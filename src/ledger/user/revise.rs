@@ -5,7 +5,7 @@ use super::state::delivery::buffered_bytes;
 use super::{Context, Delivery, User};
 use crate::ledger::hooks;
 use crate::ledger::model::reply::{ExceededLimit, PublishReply};
-use crate::ledger::model::{Action, Content, Engagement};
+use crate::ledger::model::{Action, Content, DeviceId, Engagement};
 
 impl User {
     /// Decides a publish of an existing key by its revision. Returns `None` if the caller must compare the content.
@@ -61,18 +61,19 @@ impl User {
 
     /// Sends the delivery's current payload to its holders.
     pub(crate) fn send_update(&self, context: &mut Context<'_>, delivery: &mut Delivery) {
-        let connections: Vec<_> = delivery.holders().iter().filter_map(|holder| self.devices.connection_of(&holder.device)).collect();
-        for connection in connections.into_iter().filter(|_| !mutant!(UpdateNotSent)) {
-            context.send(connection, self.update_of(context, delivery));
+        let holders = delivery.holders().iter().filter_map(|holder| self.devices.get(&holder.device));
+        let attached: Vec<_> = holders.filter(|device| device.is_attached()).collect();
+        for device in attached.into_iter().filter(|_| !mutant!(UpdateNotSent)) {
+            context.send(device.connection, self.update_of(context, delivery, &device.id));
             delivery.mark_content_sent();
         }
     }
 
-    /// Builds the update message for a delivery whose payload changed.
-    pub(crate) fn update_of(&self, context: &Context<'_>, delivery: &Delivery) -> Action {
+    /// Builds a holder's update message for a delivery whose payload changed.
+    pub(crate) fn update_of(&self, context: &Context<'_>, delivery: &Delivery, device: &DeviceId) -> Action {
         let (id, window, revision) = (delivery.id(), delivery.window, delivery.content.revision());
         let payload = hooks::without_ended_items(self, context, delivery).unwrap_or_else(|| delivery.content.payload());
-        match hooks::personal_values(self, context, delivery) {
+        match hooks::personal_values(self, context, delivery, self.tags_of_id(device)) {
             Some(values) => Action::PersonalUpdate { id, window, payload, revision, values: Box::new(values) },
             None => Action::Update { id, window, payload, revision },
         }

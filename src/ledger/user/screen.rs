@@ -68,7 +68,7 @@ impl User {
             let is_deferred = holder.deferral.is_some();
             let is_late = delivery.is_overdue(context.at) && context.settings.version.lost_offer_ends_with_window();
             let own = delivery.for_device(&attach.device);
-            let is_ineligible = hooks::is_ineligible_for(self, context, &own) || own.waits_for_request();
+            let is_ineligible = hooks::is_ineligible_for(self, context, &own, &attach.device) || own.waits_for_request();
             if delivery.is_single_holder() && !may_show && !is_deferred {
                 // The device never showed it and may not now, so the offer passes to the next device.
                 self.buffer.get_mut(index).undo_offer(&attach.device);
@@ -95,7 +95,7 @@ impl User {
         if delivery.is_held_by(device) {
             return send_progress_if_behind(context, attach, delivery, shown_step);
         }
-        if !self.may_hold(context, attach, &delivery.for_device(device), DeviceFilter::of_delivery(delivery, context)) {
+        if !self.may_hold(context, attach, &delivery.for_device(device), DeviceFilter::of_delivery(self, delivery, context)) {
             let reason = delivery.release_reason(context);
             // This withdraw may be lost too, so the device counts as a former holder until it reattaches.
             self.buffer.get_mut(index).demote_holder(device);
@@ -117,7 +117,7 @@ impl User {
         let held = self.buffer.find(key, &attach.device).map(|index| self.buffer.get(index));
         if let Some(delivery) = held.filter(|delivery| delivery.is_held_by(&attach.device) && delivery.content.revision() > client_revision)
         {
-            context.send(attach.connection, self.update_of(context, delivery));
+            context.send(attach.connection, self.update_of(context, delivery, &attach.device));
         }
     }
 
@@ -135,7 +135,7 @@ impl User {
         let may_keep = |device: &Device| {
             filter.selects(device) || context.settings.version.requests_lapse() && (device.is_link || filter.accepts(&device.context))
         };
-        if !self.devices.get(&attach.device).is_some_and(may_keep) || !hooks::may_hold(self, context, delivery) {
+        if !self.devices.get(&attach.device).is_some_and(may_keep) || !hooks::may_hold(self, context, delivery, &attach.device) {
             return false;
         }
         if !delivery.is_single_holder() {

@@ -136,7 +136,7 @@ impl User {
         // A delivery that could not be offered again stays where it is.
         let own = delivery.for_device(&device.id);
         let may_be_offered = !delivery.is_overdue(context.at) && !own.has_reached_max_offers() && hooks::may_offer(self, context, &own);
-        (may_be_offered && DeviceFilter::of_delivery(delivery, context).selects(device)).then_some(holder)
+        (may_be_offered && DeviceFilter::of_delivery(self, delivery, context).selects(device)).then_some(holder)
     }
 
     /// Asks each device to report its next use, if that use would change something. Runs at the end of every command.

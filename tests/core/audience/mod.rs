@@ -6,6 +6,7 @@ mod write_checks;
 mod group_messages;
 mod conditions;
 mod eligibility;
+mod device_tags;
 mod explanations;
 mod follow_ups;
 mod samples;

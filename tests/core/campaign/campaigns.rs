@@ -113,7 +113,7 @@ fn tag_audience_matches_the_newest_token() {
 }
 
 #[test]
-fn older_token_on_another_device_does_not_change_tags() {
+fn newest_token_sets_the_tags_under_rule_version_13() {
     let plans = BTreeMap::from([("plan".to_owned(), BTreeSet::from(["pro".to_owned()]))]);
     let hello = |harness: &Harness, device: &str, plan, issued_at| Attach {
         tags: Tags::new([("plan", plan)]).unwrap(),
@@ -121,7 +121,7 @@ fn older_token_on_another_device_does_not_change_tags() {
         ..harness.hello(device)
     };
     for (issued_at, is_offered) in [(1_000, true), (3_000, false)] {
-        let mut harness = Harness::new();
+        let mut harness = Harness::with_version(Version(13), Settings::default());
         let new = hello(&harness, "phone", "pro", 2_000);
         harness.attach_with(new);
         let other = hello(&harness, "laptop", "free", issued_at);
@@ -384,9 +384,9 @@ fn new_round_does_not_repeat_a_delivery_in_progress() {
 }
 
 #[test]
-fn older_token_is_ignored_even_on_the_last_connected_device() {
+fn older_token_is_ignored_on_the_last_device_under_rule_version_13() {
     let plans = BTreeMap::from([("plan".to_owned(), BTreeSet::from(["pro".to_owned()]))]);
-    let mut harness = Harness::new();
+    let mut harness = Harness::with_version(Version(13), Settings::default());
     let with = |attach: Attach, plan, issued_at| Attach { tags: Tags::new([("plan", plan)]).unwrap(), issued_at, ..attach };
     let old = with(harness.hello("laptop"), "free", 1_000);
     harness.attach_with(old);

@@ -48,7 +48,14 @@ pub(crate) fn from_client() -> Vec<(&'static str, Value)> {
         ("Visible", visible()),
         ("Used", message("used", &[], json!({}))),
         ("Seen", message("seen", &["id"], json!({"id": id()}))),
-        ("Token", message("token", &["token"], json!({"token": token()}))),
+        (
+            "Token",
+            message(
+                "token",
+                &["token"],
+                json!({"token": about(token(), "A new token for this connection. Its tags replace those of this device, even if it is older than the last one.")}),
+            ),
+        ),
         ("Ping", message("ping", &[], json!({"ref": optional(number_of_client())}))),
     ]
 }

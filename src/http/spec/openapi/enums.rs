@@ -192,9 +192,9 @@ pub(crate) fn verdict() -> Ref {
     Ref::from_schema_name("Verdict")
 }
 
-/// Schema of a user's tags, or of the attributes of a response.
+/// Schema of a device's tags, or of the attributes of a response.
 pub fn attributes() -> Object {
-    let about = "The user's token tags, as strings. A response has the tags that the user had when it began, and the stored attributes that its campaign lists in `record`.";
+    let about = "A device's token tags, as strings. A response has the tags of the device that began it, and the stored attributes that its campaign lists in `record`.";
     values_by_name(about, OneOfBuilder::new())
 }
 

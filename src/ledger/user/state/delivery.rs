@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::offered_tags::OfferedTags;
 use super::request::{Origin, Request};
 use super::settled::{CampaignDelivery, REVISED, Times, tag_as_revised};
 use crate::ledger::campaign::experiment::Arm;
@@ -86,6 +87,9 @@ pub(crate) struct Delivery {
     /// Whether the delivery moved to that device, and the user has not used the device since.
     #[serde(default)]
     pub is_unattended: bool,
+    /// `None` while every offer was made with the user's shared tags. See `features::device_tags`.
+    #[serde(default)]
+    pub offered_tags: Option<Box<OfferedTags>>,
 }
 impl_extensible!(
     Delivery,
@@ -97,7 +101,8 @@ impl_extensible!(
     until 16: Delivery::fits_16_fields,
     until 20: Delivery::fits_20_fields,
     until 21: Delivery::fits_21_fields,
-    until 23: Delivery::fits_23_fields
+    until 23: Delivery::fits_23_fields,
+    until 25: |delivery| delivery.offered_tags.is_none()
 );
 
 /// The parts of a delivery that are needed only once a device is involved.
@@ -176,7 +181,7 @@ impl Delivery {
     }
 
     fn fits_23_fields(&self) -> bool {
-        self.last_holder == 0 && !self.is_unattended
+        self.last_holder == 0 && !self.is_unattended && self.offered_tags.is_none()
     }
 
     /// Returns the revision that was last sent to a holder.
@@ -409,8 +414,8 @@ impl Delivery {
 
     /// Returns a copy without holders that is not offered before `at`.
     pub(crate) fn without_holders(&self, at: LedgerTime) -> Delivery {
-        // The target's shard may run older rules, which cannot decode `corrections` or the last holder.
-        let mut delivery = Delivery { corrections: 0, last_holder: 0, is_unattended: false, ..self.clone() };
+        // The target's shard may run older rules, which cannot decode `corrections`, the last holder or its tags.
+        let mut delivery = Delivery { corrections: 0, last_holder: 0, is_unattended: false, offered_tags: None, ..self.clone() };
         delivery.waits_until = self.waits_until.max(at);
         delivery.update_device_state(|devices| (devices.holders, devices.former) = (Vec::new(), Vec::new()));
         delivery

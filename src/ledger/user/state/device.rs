@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::ledger::model::command::Visibility;
 use crate::ledger::model::{By, ConnectionId, DeviceId, LedgerTime, impl_extensible};
 use crate::ledger::targeting::device::DeviceContext;
+use crate::ledger::targeting::tags::Tags;
 
 /// A device that is attached or on a lease.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,6 +36,9 @@ pub(crate) struct Device {
     pub is_link: bool,
     #[serde(default)]
     pub usage: Usage,
+    /// The tags of its token, if they are not the user's shared tags. See `features::device_tags`.
+    #[serde(default)]
+    pub own_tags: Option<Box<Tags>>,
 }
 impl_extensible!(
     Device,
@@ -43,7 +47,8 @@ impl_extensible!(
     as_released: |device| device.hidden_since.is_none() && device.issued_at == 0 && device.fits_9_fields(),
     until 9: Device::fits_9_fields,
     until 10: |device| !device.is_link && device.fits_11_fields(),
-    until 11: Device::fits_11_fields
+    until 11: Device::fits_11_fields,
+    until 12: |device| device.own_tags.is_none()
 );
 
 /// The user's use of a device. It keeps its default before rule version 13. See `user::usage`.
@@ -73,7 +78,7 @@ impl Device {
     }
 
     fn fits_11_fields(&self) -> bool {
-        self.usage == Usage::default()
+        self.usage == Usage::default() && self.own_tags.is_none()
     }
 
     /// Returns a value that orders devices by their last use.

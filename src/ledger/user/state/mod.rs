@@ -1,12 +1,13 @@
 //! The data of one user.
 //!
-//! A [`User`] has a replay `buffer` of open deliveries (`delivery`, `request`), the records of `settled` ones,
-//! device-scoped engagements (`spread`), devices (`device`) and an optional [`profile`]. `settled_records`, `packed`
+//! A [`User`] has a replay `buffer` of open deliveries (`delivery`, `request`, `offered_tags`), the records of `settled`
+//! ones, device-scoped engagements (`spread`), devices (`device`) and an optional [`profile`]. `settled_records`, `packed`
 //! and `device_names` store the records compactly. `late_records` has what only a late answer still needs.
 
 pub(crate) mod buffer;
 pub(crate) mod delivery;
 pub(crate) mod request;
+pub(crate) mod offered_tags;
 pub(crate) mod settled;
 pub(crate) mod spread;
 pub(crate) mod device;
@@ -23,11 +24,13 @@ use self::buffer::ReplayBuffer;
 use self::device::Devices;
 use self::evaluated_change::EvaluatedChange;
 use self::late_records::LateRecords;
+use self::offered_tags::OfferedTags;
 use self::profile::Profile;
 use self::settled_records::SettledRecords;
 use super::Spread;
 use crate::ledger::features::participation::Participations;
 use crate::ledger::model::{LedgerTime, State, Version, Window, WindowId};
+use crate::ledger::targeting::tags::Tags;
 
 /// Everything that the ledger stores about one user. The `User` in `owner` is the actor that proposes their commands.
 ///
@@ -51,6 +54,7 @@ pub(crate) struct User {
     #[serde(skip)]
     pub profile: Option<Box<Profile>>,
     /// The issue time, in Unix seconds, of the token that supplied the user's tags. 0 if unknown or if there is none.
+    /// Unused from rule version 14.
     #[serde(skip)]
     pub tags_issued_at: u64,
     /// When campaigns are next evaluated, or 0. By then the window of a settled delivery closes, so that its campaign
@@ -111,8 +115,18 @@ impl User {
         let deliveries = self.buffer.len() as u64 * DELIVERY_BYTES + self.buffer.bytes() + self.buffer.data_bytes();
         let spreads = self.spreads.iter().map(|spread| DELIVERY_BYTES + spread.bytes()).sum::<u64>();
         let profile = self.profile.as_ref().map_or(0, |profile| profile.bytes());
-        let devices = self.devices.iter().map(|device| DEVICE_BYTES + device.context.bytes() as u64).sum::<u64>();
+        let devices =
+            self.devices.iter().map(|device| DEVICE_BYTES + device.context.bytes() as u64).sum::<u64>() + self.copied_tags_bytes();
         USER_BYTES + profile + deliveries + spreads + self.settled.len() as u64 * SETTLED_BYTES + devices + self.participations.bytes()
+    }
+
+    /// Returns the memory use of the tags that differ from the shared ones.
+    fn copied_tags_bytes(&self) -> u64 {
+        let of_devices: u64 = self.devices.iter().filter_map(|device| device.own_tags.as_deref()).map(Tags::bytes).sum();
+        if self.buffer.campaign_count() == 0 {
+            return of_devices;
+        }
+        of_devices + self.buffer.iter().filter_map(|delivery| delivery.offered_tags.as_deref()).map(OfferedTags::bytes).sum::<u64>()
     }
 
     /// Drops the state that is needed only while the user has a device, and the profile if it is empty.

@@ -21,7 +21,7 @@ pub(crate) const SIGN_OUT_RETENTION: Millis = Millis(90 * 24 * 3_600_000);
 /// A user's state other than deliveries and devices.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Profile {
-    /// The tags from the newest token. Kept only while the user has a device or may still answer a campaign.
+    /// The shared tags, see `features::device_tags`. Kept only while the user has a device or may still answer a campaign.
     pub tags: Option<Tags>,
     pub listed: Vec<Listing>,
     pub groups: Vec<GroupShown>,

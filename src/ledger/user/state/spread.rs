@@ -85,6 +85,7 @@ impl Spread {
             request: None,
             last_holder: 0,
             is_unattended: false,
+            offered_tags: None,
         }
     }
 

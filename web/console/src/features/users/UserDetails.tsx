@@ -5,8 +5,14 @@ import { CardTable } from "@/ui/CardTable";
 import { Facts } from "@/ui/Page";
 import type { Column } from "@/ui/Table";
 
+function describeTags(tags: Schemas["DeviceAnswer"]["tags"]): string {
+  const pairs = Object.entries(tags ?? {}).map(([name, value]) => `${name}: ${[value].flat().join(", ")}`);
+  return pairs.join("; ") || NONE;
+}
+
 const COLUMNS: Column<Schemas["DeviceAnswer"]>[] = [
   { header: "Device", cell: ({ device }) => device },
+  { header: "Token tags", cell: ({ tags }) => describeTags(tags) },
   { header: "Node", cell: ({ node }) => node ?? NONE },
   { header: "Visible", cell: ({ visible }) => (visible ? "Yes" : "No") },
   { header: "Since", cell: ({ connected_at }) => formatDateTime(connected_at) },

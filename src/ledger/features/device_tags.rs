@@ -1,0 +1,170 @@
+//! Token tags belong to a device, because a user's devices can be in different accounts of an app.
+//!
+//! **Storage.** Nearly all devices of a user have equal tags. `Profile::tags` therefore has those of the latest attach,
+//! the *shared* tags, and only what differs has a copy: a device in `own_tags`, and a campaign's delivery in
+//! `offered_tags`. Before the shared tags change, everything that relies on them gets its copy. Older rules make no
+//! copies, so after an upgrade each device has the shared tags until it next attaches. A link always has those.
+//!
+//! **Offers.** A campaign selects a user if one connected device is in its audience. [`excluded_devices`] then keeps the
+//! delivery from the others, in the same way as `show_on`, until the user begins it.
+//!
+//! **Shown views.** Neither an edit nor an attribute takes a shown view away, but other tags do. A shown delivery may
+//! therefore also be on a device that agrees with one of its offers in every tag that the audience tests.
+//!
+//! **Answers.** A response records the tags with which the answering device last had the delivery. Only an open
+//! delivery remembers those, and a merge forgets them. The device's present tags are the fallback.
+
+use super::selection::{Criteria, Subject};
+use super::{deliveries, eligibility};
+use crate::ledger::campaign::Campaign;
+use crate::ledger::model::{Attach, DeviceId, Key, State, Version, WithdrawReason};
+use crate::ledger::targeting::tags::Tags;
+use crate::ledger::user::state::offered_tags::OfferedTags;
+use crate::ledger::user::{Context, Delivery, Device, User};
+
+/// The prefix of the tags and attributes that describe the user's account.
+const ACCOUNT_PREFIX: &str = "account.";
+
+/// Returns whether the stored attribute of this name must be ignored, because the tags describe an account without it.
+pub(crate) fn hides_attribute(tags: Option<&Tags>, name: &str, version: Version) -> bool {
+    let Some(tags) = tags.filter(|_| name.starts_with(ACCOUNT_PREFIX) && version.tags_belong_to_devices()) else { return false };
+    tags.values(name).next().is_none() && tags.pairs().any(|(key, _)| key.starts_with(ACCOUNT_PREFIX))
+}
+
+/// Gives a device that has just been registered the tags of its token, however old that is.
+pub(crate) fn store(user: &mut User, attach: &Attach) {
+    let tags = Some(&attach.tags).filter(|tags| !tags.is_empty());
+    if user.shared_tags() != tags {
+        let before = std::mem::replace(&mut user.profile.get_or_insert_default().tags, tags.cloned()).unwrap_or_default();
+        if !mutant!(LastHelloTags) {
+            copy_shared_tags(user, &before);
+        }
+    }
+    for device in user.devices.iter_mut() {
+        device.own_tags.take_if(|own| device.id == attach.device || **own == attach.tags);
+    }
+}
+
+/// Copies the former shared tags to every device and delivery that has relied on them.
+fn copy_shared_tags(user: &mut User, shared: &Tags) {
+    for device in user.devices.iter_mut().filter(|device| !device.is_link) {
+        device.own_tags.get_or_insert_with(|| Box::new(shared.clone()));
+    }
+    for delivery in user.buffer.iter_mut().filter(|delivery| delivery.is_of_campaign() && delivery.state > State::Queued) {
+        delivery.offered_tags.get_or_insert_with(|| Box::new(OfferedTags::new(Some(shared.clone()))));
+    }
+}
+
+/// Records the tags of a device that is about to get the delivery, or that keeps it.
+pub(crate) fn record_offer(user: &mut User, index: usize, id: &DeviceId) {
+    let delivery = user.buffer.get(index);
+    let Some(device) = user.devices.get(id).filter(|device| !device.is_link && delivery.is_of_campaign()) else { return };
+    if device.own_tags.is_none() && delivery.offered_tags.is_none() {
+        return;
+    }
+    let tags = user.tags_of(device).cloned().unwrap_or_default();
+    let earlier = (delivery.state > State::Queued).then(|| user.shared_tags().cloned().unwrap_or_default());
+    user.buffer.get_mut(index).offered_tags.get_or_insert_with(|| Box::new(OfferedTags::new(earlier))).record(id, tags);
+}
+
+/// Withdraws the views that an attaching device may not keep with its new tags. One that only has outdated values is
+/// offered again by the `make_offers` that follows.
+pub(crate) fn review_screen(user: &mut User, context: &mut Context<'_>, attach: &Attach) {
+    if user.buffer.campaign_count() == 0 {
+        return;
+    }
+    for index in 0..user.buffer.len() {
+        let delivery = user.buffer.get(index);
+        if delivery.offered_tags.is_none() || !delivery.is_held_by(&attach.device) {
+            continue;
+        }
+        let is_excluded = excluded_devices(user, &eligibility::subject_of(user, context), delivery).contains(&attach.device);
+        if is_excluded || shows_outdated_values(user, context, delivery, attach) {
+            context.send_withdraw(attach.connection, delivery, WithdrawReason::Moved);
+            user.buffer.get_mut(index).demote_holder(&attach.device);
+        } else {
+            record_offer(user, index, &attach.device);
+        }
+    }
+}
+
+/// Returns whether the device shows a view that its present tags would personalise differently, and that can be
+/// replaced without interrupting the user.
+fn shows_outdated_values(user: &User, context: &Context<'_>, delivery: &Delivery, attach: &Attach) -> bool {
+    let is_open = attach.open.iter().any(|key| delivery.is_key(key, &attach.device));
+    if !is_open || !follows_tags(&eligibility::subject_of(user, context), delivery, &attach.device) {
+        return false;
+    }
+    let Some(before) = delivery.offered_tags.as_ref().and_then(|offered| offered.of(&attach.device)) else { return false };
+    let values = |tags| deliveries::personal_values(user, context, delivery, tags);
+    values(Some(before)) != values(user.tags_of_id(&attach.device))
+}
+
+/// Returns whether the device's tags decide if it may have the delivery. A checklist's ticks are kept in any case, so
+/// it never counts as begun.
+fn follows_tags(subject: &Subject<'_>, delivery: &Delivery, device: &DeviceId) -> bool {
+    let is_begun = delivery.is_begun(subject.version) && !subject.campaigns.is_checklist(&delivery.content, subject.version);
+    let is_requested = delivery.is_on_demand() || delivery.is_requested_by(device);
+    !is_begun && !is_requested && device.link_campaign().is_none()
+}
+
+/// Returns the devices whose tags keep the delivery from them. Empty if only the shared tags are involved, because the
+/// user's eligibility then decides for all devices.
+pub(crate) fn excluded_devices(user: &User, subject: &Subject<'_>, delivery: &Delivery) -> Vec<DeviceId> {
+    if !delivery.is_of_campaign() || delivery.offered_tags.is_none() && !user.has_mixed_tags() {
+        return Vec::new();
+    }
+    let Some(stored) = subject.campaigns.of(&delivery.content) else { return Vec::new() };
+    let campaign = &stored.snapshot.campaign;
+    let was_shown_with = |tags: Option<&Tags>| {
+        let agrees = |offered: Option<&Tags>| are_alike_for(campaign, offered, tags, subject.version);
+        delivery.is_seen()
+            && match &delivery.offered_tags {
+                Some(offered) => offered.iter().any(|offered| agrees(Some(offered))),
+                None => agrees(user.shared_tags()),
+            }
+    };
+    let mut devices = devices_outside_audience(user, subject, campaign);
+    devices.retain(|id| follows_tags(subject, delivery, id) && !was_shown_with(user.tags_of_id(id)));
+    devices
+}
+
+/// Returns the devices that are not in the campaign's audience with their own tags. Empty if it tests no names.
+pub(crate) fn devices_outside_audience(user: &User, subject: &Subject<'_>, campaign: &Campaign) -> Vec<DeviceId> {
+    let audience = &campaign.spec().audience;
+    let names = audience.names();
+    if names.is_empty() {
+        return Vec::new();
+    }
+    let is_outside = |device: &&Device| {
+        !subject.with_tags(user.tags_of(device)).limited_to(&names, audience.followed()).is_in_audience(Criteria::of(campaign))
+    };
+    user.devices.iter().filter(|device| !device.is_link).filter(is_outside).map(|device| device.id.clone()).collect()
+}
+
+/// Returns whether the campaign's audience cannot tell two sets of tags apart.
+fn are_alike_for(campaign: &Campaign, one: Option<&Tags>, other: Option<&Tags>, version: Version) -> bool {
+    campaign.spec().audience.names().iter().all(|name| {
+        let has_same_values = one.iter().flat_map(|tags| tags.values(name)).eq(other.iter().flat_map(|tags| tags.values(name)));
+        has_same_values && hides_attribute(one, name, version) == hides_attribute(other, name, version)
+    })
+}
+
+/// Returns the tags that a response records if this device's ack begins it. `in_hello` has those of the hello that
+/// carried the ack. Returns `None` under older rules, which record the shared tags.
+pub(crate) fn of_sender(user: &User, context: &Context<'_>, id: &DeviceId, key: &Key, in_hello: Option<&Tags>) -> Option<Tags> {
+    if !context.settings.version.tags_belong_to_devices() {
+        return None;
+    }
+    if context.link_campaign(id).is_some() {
+        return Some(user.shared_tags().cloned().unwrap_or_default());
+    }
+    let delivery = if user.buffer.campaign_count() == 0 { None } else { user.buffer.find(key, id).map(|index| user.buffer.get(index)) };
+    let offered = delivery.filter(|delivery| delivery.is_of_campaign() && delivery.state > State::Queued).and_then(|delivery| {
+        match &delivery.offered_tags {
+            Some(offered) => offered.of(id).filter(|tags| !tags.is_empty()),
+            None => user.shared_tags(),
+        }
+    });
+    Some(offered.or_else(|| user.tags_of_id(id)).or(in_hello).cloned().unwrap_or_default())
+}

@@ -1,0 +1,56 @@
+//! The token tags with which a campaign's delivery was offered. `features::device_tags` has the rules.
+
+use serde::{Deserialize, Serialize};
+
+use super::delivery::holder_hash;
+use crate::ledger::model::DeviceId;
+use crate::ledger::targeting::tags::Tags;
+
+/// Maximum number of devices whose tags one delivery remembers.
+const DEVICES_MAX: usize = 8;
+/// Approximate memory overhead of the struct, and of each set of tags in it.
+const OVERHEAD_BYTES: u64 = 48;
+
+/// The tags of a delivery's offers, once they are no longer all the user's shared tags.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct OfferedTags {
+    /// The tags of all offers before this struct existed. They apply to a device without an entry.
+    earlier: Option<Tags>,
+    /// A hash of each device with its tags, oldest first.
+    by_device: Vec<(u32, Tags)>,
+}
+
+impl OfferedTags {
+    pub(crate) fn new(earlier: Option<Tags>) -> OfferedTags {
+        OfferedTags { earlier, by_device: Vec::new() }
+    }
+
+    /// Records that the device has the delivery with these tags.
+    pub(crate) fn record(&mut self, device: &DeviceId, tags: Tags) {
+        let hash = holder_hash(device);
+        self.by_device.retain(|(known, _)| *known != hash);
+        if self.by_device.len() == DEVICES_MAX {
+            self.by_device.remove(0);
+            // The forgotten device must not be mistaken for one of the earlier ones.
+            self.earlier = None;
+        }
+        self.by_device.reserve_exact(1);
+        self.by_device.push((hash, tags));
+    }
+
+    /// Returns the tags with which the device last had the delivery.
+    pub(crate) fn of(&self, device: &DeviceId) -> Option<&Tags> {
+        let hash = holder_hash(device);
+        self.by_device.iter().find(|(known, _)| *known == hash).map(|(_, tags)| tags).or(self.earlier.as_ref())
+    }
+
+    /// Returns all tags, oldest first.
+    pub(crate) fn iter(&self) -> impl DoubleEndedIterator<Item = &Tags> {
+        self.earlier.iter().chain(self.by_device.iter().map(|(_, tags)| tags))
+    }
+
+    /// Returns the approximate memory use.
+    pub(crate) fn bytes(&self) -> u64 {
+        OVERHEAD_BYTES + self.iter().map(|tags| OVERHEAD_BYTES + tags.bytes()).sum::<u64>()
+    }
+}

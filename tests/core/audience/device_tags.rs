@@ -1,0 +1,367 @@
+//! Token tags belong to a device: offers, personalisation and responses follow the account that it is in.
+
+use engage::ledger::Command;
+use engage::ledger::campaign::options::{CampaignOptions, OnRequest};
+use engage::ledger::campaign::{Audience, CampaignSpec, Change};
+use engage::ledger::model::command::{Attach, By, Visibility};
+use engage::ledger::model::effect::{Action, Effect};
+use engage::ledger::model::engagement::{Engagement, Payload, Targets};
+use engage::ledger::model::ids::{DeviceId, EngagementId, GroupName};
+use engage::ledger::model::limits::Settings;
+use engage::ledger::model::reply::RequestReply;
+use engage::ledger::model::time::LedgerTime;
+use engage::ledger::model::version::Version;
+use engage::ledger::personalize::fill;
+use engage::ledger::reads::explain::Cause;
+use engage::ledger::responses::ResponseChange;
+use engage::ledger::targeting::tags::Tags;
+use serde_json::{Value, json};
+
+use crate::audience::targeting::{change, explain, matching, patch, restart};
+use crate::campaign::campaigns::{edited, nps, put};
+use crate::harness::*;
+
+const NOTHING: [&str; 0] = [];
+const ANSWER: Option<&str> = Some(r#"{"nps":2}"#);
+
+/// Returns the tags of an account. Only `tiny` has the free plan.
+fn tags(account: &str) -> Tags {
+    Tags::new([("account.id", account), ("account.plan", if account == "tiny" { "free" } else { "pro" })]).unwrap()
+}
+
+fn for_pro() -> CampaignSpec {
+    matching(&json!({"account.plan": "pro"}))
+}
+
+fn personalised(spec: CampaignSpec) -> CampaignSpec {
+    let personalize = vec!["account.id".to_owned(), "account.owner".to_owned()];
+    CampaignSpec { options: CampaignOptions { personalize, ..spec.options }, ..spec }
+}
+
+fn on_all_devices(spec: CampaignSpec) -> CampaignSpec {
+    CampaignSpec { engagement: Engagement { targets: Targets::All, ..spec.engagement }, ..spec }
+}
+
+fn hello(harness: &Harness, device: &str, account: &str) -> Attach {
+    Attach { tags: tags(account), ..harness.hello(device) }
+}
+
+/// Connects a visible device. Returns the effects without `caught up`.
+fn connect(harness: &mut Harness, device: &str, account: &str) -> Vec<String> {
+    let mut effects = harness.attach_with(hello(harness, device, account)).1;
+    effects.pop();
+    effects
+}
+
+/// Returns the renewal of a device that shows the `open` campaigns.
+fn renewal(harness: &Harness, device: &str, account: &str, open: &[(&str, u32)]) -> Attach {
+    Attach { tags: tags(account), revisions: vec![1; open.len()], ..harness.reattach_with(device, open) }
+}
+
+fn renew(harness: &mut Harness, device: &str, account: &str, open: &[(&str, u32)]) -> Vec<String> {
+    harness.attach_with(renewal(harness, device, account, open)).1
+}
+
+/// Returns a ledger in which the laptop, in the account `big`, shows the campaign.
+fn shown(spec: CampaignSpec) -> Harness {
+    let mut harness = Harness::new();
+    connect(&mut harness, "laptop", "big");
+    assert_eq!(put(&mut harness, spec), ["laptop: offer nps #1 step 1/3"]);
+    harness.ack("laptop", "nps", 0);
+    harness
+}
+
+/// Returns the personal values of each offer and update, as `id/owner`.
+fn values(effects: &[Effect]) -> Vec<String> {
+    let template = Payload(r#"{"title":"{{account.id}}/{{account.owner}}"}"#.into());
+    let all = effects.iter().filter_map(|effect| match &effect.action {
+        Action::Offer(offer) => offer.values.as_ref(),
+        Action::PersonalUpdate { values, .. } => Some(&**values),
+        _ => None,
+    });
+    all.map(|values| serde_json::from_slice::<Value>(&fill(&template, values).0).unwrap()["title"].as_str().unwrap().to_owned()).collect()
+}
+
+fn values_of_attach(harness: &mut Harness, attach: Attach) -> Vec<String> {
+    values(&harness.apply(Command::Attach { user: harness.user.clone(), attach }).effects)
+}
+
+fn values_of_put(harness: &mut Harness, spec: CampaignSpec) -> Vec<String> {
+    change(harness, Change::Put(Box::new(spec)));
+    values(&harness.apply(Command::Advance).effects)
+}
+
+/// Returns the attributes that the response began with.
+fn recorded(harness: &Harness) -> Value {
+    let first = harness.response_changes.iter().find_map(|change| match change {
+        ResponseChange::Put(response, _) if response.record.data.is_some() => Some(response),
+        _ => None,
+    });
+    first.unwrap().record.attributes.as_ref().map_or(Value::Null, |json| serde_json::from_slice(&json.0).unwrap())
+}
+
+fn answer(harness: &mut Harness, device: &str) {
+    harness.ack_with(device, harness.build_ack("nps", 1, ANSWER));
+}
+
+fn post_answer(harness: &mut Harness, device: &str) {
+    harness.ack_by(By::posted(DeviceId::parse(device).unwrap()), harness.build_ack("nps", 1, ANSWER));
+}
+
+#[test]
+fn campaign_reaches_only_the_matching_device() {
+    let by_tag = CampaignSpec { audience: Audience::Tags([("account.plan".to_owned(), ["pro".to_owned()].into())].into()), ..nps() };
+    for spec in [for_pro(), by_tag, on_all_devices(for_pro())] {
+        for devices in [[("laptop", "big"), ("phone", "tiny")], [("phone", "tiny"), ("laptop", "big")]] {
+            let mut harness = Harness::new();
+            for (device, account) in devices {
+                connect(&mut harness, device, account);
+            }
+            assert_eq!(put(&mut harness, spec.clone()), ["laptop: offer nps #1 step 1/3"]);
+        }
+    }
+}
+
+#[test]
+fn other_account_neither_takes_nor_withdraws_a_view() {
+    for is_shown in [false, true] {
+        let mut harness = Harness::new();
+        connect(&mut harness, "laptop", "big");
+        put(&mut harness, for_pro());
+        if is_shown {
+            harness.ack("laptop", "nps", 0);
+        }
+        assert_eq!(connect(&mut harness, "phone", "tiny"), NOTHING);
+        assert_eq!(harness.hide("laptop"), NOTHING);
+        assert_eq!(harness.close("laptop"), NOTHING);
+        restart(&mut harness);
+        assert_eq!(connect(&mut harness, "tablet", "mid"), ["tablet: offer nps #2 step 1/3"]);
+    }
+}
+
+#[test]
+fn waiting_delivery_does_not_block_its_group_on_another_device() {
+    let mut harness = Harness::new();
+    let group = Some(GroupName::parse("surveys").unwrap());
+    harness.attach_with(Attach { visibility: Visibility::Hidden, ..hello(&harness, "laptop", "big") });
+    connect(&mut harness, "phone", "tiny");
+    let spec = for_pro();
+    let engagement = Engagement { group: group.clone(), priority: 9, ..spec.engagement };
+    assert_eq!(put(&mut harness, CampaignSpec { engagement, ..spec }), NOTHING);
+    assert_eq!(harness.publish_with_effects(Engagement { group, ..tour("tips", 2) }).1, ["phone: offer tips #1 step 1/2"]);
+}
+
+#[test]
+fn completion_counts_for_every_account() {
+    let mut harness = shown(for_pro());
+    harness.ack("laptop", "nps", 3);
+    assert_eq!(connect(&mut harness, "phone", "mid"), NOTHING);
+}
+
+#[test]
+fn shown_view_leaves_and_returns_with_the_tags() {
+    let mut harness = shown(for_pro());
+    assert_eq!(renew(&mut harness, "laptop", "tiny", &[("nps", 0)]), ["laptop: withdraw nps Moved"]);
+    assert_eq!(explain(&harness).0, Cause::Audience);
+    assert_eq!(renew(&mut harness, "laptop", "tiny", &[("nps", 0)]), ["laptop: withdraw nps Moved"], "the withdraw was lost");
+    assert_eq!(renew(&mut harness, "laptop", "big", &[]), ["laptop: offer nps #2 step 1/3"]);
+    assert_eq!(renew(&mut harness, "laptop", "mid", &[("nps", 0)]), NOTHING, "these tags match too");
+}
+
+#[test]
+fn shown_view_moves_to_a_device_that_still_matches() {
+    let mut harness = shown(for_pro());
+    connect(&mut harness, "phone", "big");
+    assert_eq!(renew(&mut harness, "laptop", "tiny", &[("nps", 0)]), ["laptop: withdraw nps Moved", "phone: offer nps #2 step 1/3"]);
+}
+
+#[test]
+fn shown_view_stays_if_only_untested_tags_change() {
+    let mut harness = Harness::new();
+    patch(&mut harness, &json!({"seats": 1}));
+    connect(&mut harness, "laptop", "big");
+    put(&mut harness, matching(&json!({"seats": 1})));
+    harness.ack("laptop", "nps", 0);
+    patch(&mut harness, &json!({"seats": 2}));
+    assert_eq!(renew(&mut harness, "laptop", "tiny", &[("nps", 0)]), NOTHING);
+}
+
+#[test]
+fn begun_survey_stays_and_resumes_in_any_account() {
+    let mut harness = shown(personalised(for_pro()));
+    answer(&mut harness, "laptop");
+    assert_eq!(renew(&mut harness, "laptop", "tiny", &[("nps", 1)]), NOTHING);
+    renew(&mut harness, "laptop", "big", &[("nps", 1)]);
+    harness.close("laptop");
+    let phone = hello(&harness, "phone", "tiny");
+    assert_eq!(values_of_attach(&mut harness, phone), ["tiny/"]);
+    assert_eq!(recorded(&harness)["account.id"], "big");
+}
+
+#[test]
+fn renewal_applies_whatever_its_issue_time() {
+    for has_failover in [false, true] {
+        let mut harness = Harness::new();
+        put(&mut harness, for_pro());
+        harness.attach_with(Attach { issued_at: 2_000, ..hello(&harness, "laptop", "tiny") });
+        let is_quiet = |harness: &Harness, account| {
+            let attach = Attach { issued_at: 1_000, ..renewal(harness, "laptop", account, &[]) };
+            harness.ledger.quiet_window(&Command::Attach { user: harness.user.clone(), attach }, LedgerTime(harness.now)).is_some()
+        };
+        assert!(is_quiet(&harness, "tiny") && !is_quiet(&harness, "big"));
+        if has_failover {
+            harness.take_over();
+        }
+        let older = Attach { issued_at: 1_000, ..renewal(&harness, "laptop", "big", &[]) };
+        assert_eq!(harness.attach_with(older).1, ["laptop: offer nps #1 step 1/3"]);
+    }
+}
+
+#[test]
+fn each_device_gets_its_own_values_in_offers_and_edits() {
+    let mut harness = Harness::new();
+    connect(&mut harness, "laptop", "big");
+    connect(&mut harness, "phone", "tiny");
+    assert_eq!(values_of_put(&mut harness, personalised(on_all_devices(nps()))), ["big/", "tiny/"]);
+    assert_eq!(values_of_put(&mut harness, personalised(on_all_devices(edited("{}", 2)))), ["big/", "tiny/"]);
+    harness.take_over();
+    let lost_offer = renewal(&harness, "laptop", "big", &[]);
+    assert_eq!(values_of_attach(&mut harness, lost_offer), ["big/"]);
+}
+
+#[test]
+fn view_with_the_values_of_the_former_account_is_replaced() {
+    let mut harness = shown(personalised(for_pro()));
+    assert_eq!(renew(&mut harness, "laptop", "mid", &[("nps", 0)]), ["laptop: withdraw nps Moved", "laptop: offer nps #2 step 1/3"]);
+    assert_eq!(renew(&mut harness, "laptop", "mid", &[("nps", 0)]), NOTHING);
+    let back = renewal(&harness, "laptop", "big", &[("nps", 0)]);
+    assert_eq!(values_of_attach(&mut harness, back), ["big/"]);
+}
+
+#[test]
+fn response_has_the_tags_of_the_answering_device() {
+    type Answer = fn(&mut Harness);
+    let ways: [Answer; 3] = [
+        |harness| answer(harness, "laptop"),
+        |harness| {
+            harness.close("laptop");
+            post_answer(harness, "laptop");
+        },
+        |harness| {
+            harness.close("laptop");
+            harness.attach_with(Attach { acks: vec![harness.build_ack("nps", 1, ANSWER)], ..hello(harness, "laptop", "mid") });
+        },
+    ];
+    for give_answer in ways {
+        for has_phone in [false, true] {
+            let mut harness = shown(nps());
+            if has_phone {
+                connect(&mut harness, "phone", "tiny");
+            }
+            give_answer(&mut harness);
+            assert_eq!(recorded(&harness), json!({"account.id": "big", "account.plan": "pro"}));
+        }
+    }
+}
+
+#[test]
+fn view_that_stays_through_a_switch_is_answered_in_the_new_account() {
+    let mut harness = shown(nps());
+    renew(&mut harness, "laptop", "tiny", &[("nps", 0)]);
+    answer(&mut harness, "laptop");
+    assert_eq!(recorded(&harness)["account.id"], "tiny");
+}
+
+#[test]
+fn late_answer_never_gets_the_tags_of_another_device() {
+    for (is_connected, expected) in [(true, json!("big")), (false, Value::Null)] {
+        let mut harness = shown(nps());
+        connect(&mut harness, "phone", "tiny");
+        harness.withdraw("nps");
+        if !is_connected {
+            harness.close("laptop");
+        }
+        post_answer(&mut harness, "laptop");
+        assert_eq!(recorded(&harness)["account.id"], expected);
+    }
+}
+
+#[test]
+fn account_tag_hides_the_stored_account() {
+    let spec = personalised(on_all_devices(nps()));
+    let record = vec!["account.owner".to_owned(), "seats".to_owned()];
+    let mut harness = Harness::new();
+    patch(&mut harness, &json!({"account.id": "old", "account.owner": "Olga", "seats": 3}));
+    connect(&mut harness, "laptop", "big");
+    harness.attach("phone");
+    let spec = CampaignSpec { options: CampaignOptions { record, ..spec.options }, ..spec };
+    assert_eq!(values_of_put(&mut harness, spec.clone()), ["big/", "old/Olga"]);
+    let audience = matching(&json!({"account.owner": "Olga"})).audience;
+    assert_eq!(put(&mut harness, CampaignSpec { audience, ..spec }), ["laptop: withdraw nps Moved"]);
+    answer(&mut harness, "laptop");
+    assert_eq!(recorded(&harness), json!({"account.id": "big", "account.plan": "pro", "seats": 3}));
+}
+
+#[test]
+fn request_tests_the_tags_of_its_own_device() {
+    let mut harness = Harness::new();
+    connect(&mut harness, "laptop", "big");
+    connect(&mut harness, "phone", "tiny");
+    let options = CampaignOptions { on_request: Some(OnRequest::Repeat), is_manual: true, ..CampaignOptions::default() };
+    put(&mut harness, CampaignSpec { options, ..for_pro() });
+    assert_eq!(harness.request("phone", "nps").0, RequestReply::Unavailable);
+    assert_eq!(harness.request("laptop", "nps").0, RequestReply::Offered);
+    assert_eq!(renew(&mut harness, "laptop", "tiny", &[("nps", 0)]), NOTHING, "a requested view stays");
+}
+
+#[test]
+fn explanation_names_the_devices() {
+    let mut harness = shown(for_pro());
+    connect(&mut harness, "phone", "tiny");
+    assert_eq!(explain(&harness).1, "it is on the screen of device laptop. The audience matches only the token tags of device laptop");
+    harness.close("laptop");
+    let (cause, detail) = explain(&harness);
+    assert_eq!(cause, Cause::Audience);
+    assert!(detail.starts_with("no connected device is in the audience. On device phone, account.plan is"), "{detail}");
+}
+
+#[test]
+fn equal_tags_are_stored_once() {
+    let growth = |tags: Tags| {
+        let mut harness = shown(nps());
+        let before = harness.ledger.counts().ledger_bytes;
+        harness.attach_with(Attach { tags, ..harness.hello("phone") });
+        harness.ledger.counts().ledger_bytes - before
+    };
+    let mut untagged = Harness::new();
+    untagged.attach("laptop");
+    let before = untagged.ledger.counts().ledger_bytes;
+    untagged.attach("phone");
+    assert_eq!(growth(tags("big")), untagged.ledger.counts().ledger_bytes - before);
+    assert!(growth(tags("mid")) > growth(tags("big")));
+}
+
+#[test]
+fn export_has_all_tags_until_the_erasure() {
+    let mut harness = shown(nps());
+    connect(&mut harness, "phone", "tiny");
+    let big = Payload(r#"{"account.id":"big","account.plan":"pro"}"#.into());
+    let state = harness.ledger.user_state(&harness.user).unwrap();
+    assert_eq!([&state.devices[0].tags, &state.devices[1].tags], [&Some(big.clone()), &state.tags]);
+    assert_eq!(state.offered_tags, [(EngagementId::parse("nps").unwrap(), big)]);
+    harness.apply(Command::Forget { user: harness.user.clone() });
+    let state = harness.ledger.user_state(&harness.user).unwrap_or_default();
+    assert!(state.tags.is_none() && state.devices.is_empty() && state.offered_tags.is_empty());
+}
+
+#[test]
+fn devices_keep_the_newest_tags_until_they_attach_after_the_upgrade() {
+    let mut harness = Harness::with_version(Version(13), Settings::default());
+    harness.attach_with(Attach { issued_at: 2_000, ..hello(&harness, "laptop", "big") });
+    harness.attach_with(Attach { issued_at: 1_000, ..hello(&harness, "phone", "tiny") });
+    assert_eq!(put(&mut harness, for_pro()), ["phone: offer nps #1 step 1/3"]);
+    let settings = Settings { version: Version::NEWEST, ..harness.ledger.settings().clone() };
+    harness.apply(Command::Upgrade { settings });
+    assert_eq!(harness.advance(0), NOTHING);
+    assert_eq!(renew(&mut harness, "phone", "tiny", &[("nps", 0)]), ["phone: withdraw nps Moved", "laptop: offer nps #2 step 1/3"]);
+}
