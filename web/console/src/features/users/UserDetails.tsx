@@ -12,7 +12,6 @@ function describeTags(tags: Schemas["DeviceAnswer"]["tags"]): string {
 
 const COLUMNS: Column<Schemas["DeviceAnswer"]>[] = [
   { header: "Device", cell: ({ device }) => device },
-  { header: "Token tags", cell: ({ tags }) => describeTags(tags) },
   { header: "Node", cell: ({ node }) => node ?? NONE },
   { header: "Visible", cell: ({ visible }) => (visible ? "Yes" : "No") },
   { header: "Since", cell: ({ connected_at }) => formatDateTime(connected_at) },
@@ -20,6 +19,7 @@ const COLUMNS: Column<Schemas["DeviceAnswer"]>[] = [
     header: "Connection",
     cell: ({ lease_until }) => (lease_until ? `Lost, can resume until ${formatTime(lease_until)}` : "Open"),
   },
+  { header: "Token tags", cell: ({ tags }) => describeTags(tags) },
 ];
 
 export function UserDetails({ record }: { record: Schemas["UserAnswer"] }): ReactNode {
