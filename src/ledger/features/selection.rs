@@ -240,6 +240,17 @@ impl<'a> Subject<'a> {
     }
 }
 
+impl Audience {
+    /// Returns the names of the attributes and tags that the audience tests.
+    pub(crate) fn names(&self) -> BTreeSet<String> {
+        match self {
+            Audience::Everyone | Audience::Listed => BTreeSet::new(),
+            Audience::Tags(required) => required.keys().cloned().collect(),
+            Audience::Match(condition) => condition.names().into_iter().map(str::to_owned).collect(),
+        }
+    }
+}
+
 impl Campaign {
     /// Returns the event properties that the campaign keeps: first the recorded ones, then those of its placeholders.
     pub(crate) fn recorded_properties(&self, version: Version) -> Option<RecordedProperties> {

@@ -204,14 +204,3 @@ impl AudienceCounts {
         }
     }
 }
-
-impl Audience {
-    /// Returns the names of the attributes and tags that the audience tests.
-    pub(crate) fn names(&self) -> BTreeSet<String> {
-        match self {
-            Audience::Everyone | Audience::Listed => BTreeSet::new(),
-            Audience::Tags(required) => required.keys().cloned().collect(),
-            Audience::Match(condition) => condition.names().into_iter().map(str::to_owned).collect(),
-        }
-    }
-}
