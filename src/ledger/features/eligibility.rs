@@ -35,7 +35,7 @@ impl Delivery {
     }
 }
 
-pub(super) fn subject_of<'a>(user: &'a User, context: &'a Context<'_>) -> Subject<'a> {
+pub(crate) fn subject_of<'a>(user: &'a User, context: &'a Context<'_>) -> Subject<'a> {
     Subject::of(context.user, user, context.campaigns, context.at, context.settings.version)
 }
 
