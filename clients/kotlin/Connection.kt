@@ -79,6 +79,11 @@ internal class Connection(
         connect()
     }
 
+    /** Makes the next connection ask the app for a token. */
+    fun requireNewToken() {
+        credentials.needsRenewal = true
+    }
+
     fun disconnect(next: State) {
         if (state == State.CLOSED) return
         attempt++

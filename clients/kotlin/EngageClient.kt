@@ -22,6 +22,9 @@ class EngageClient(url: String, user: String, context: JSONObject, store: Store,
 
     fun background(): Future<*> = worker.submit(session::background)
 
+    /** Reconnects with a new token. Call it when the user's tags have changed, as after a switch of workspace. */
+    fun refreshToken(): Future<*> = worker.submit(session::refreshToken)
+
     fun close(): Future<*> = worker.submit(session::close)
 
     /** Reports the user's touch or key, so that new offers come to this device. It rarely sends a message (S1). */

@@ -80,6 +80,12 @@ internal class Session(
         connection.reconnect()
     }
 
+    /** The hello carries the new token, so it precedes later events and requests. */
+    fun refreshToken() {
+        connection.requireNewToken()
+        if (!isInBackground) connection.reconnect()
+    }
+
     fun background() { // C25
         isInBackground = true
         confirmation.stopWatching()

@@ -56,6 +56,9 @@ class Engage(application: Application, url: String, tokenProvider: TokenProvider
         sessions.setUser(id)
     }
 
+    /** Reconnects with a new token. Call it when the user's tags have changed, as after a switch of workspace. */
+    fun refreshToken(): Unit = main.run(sessions::refreshToken)
+
     /** Sets the name or path of the current screen, for a payload's `where` and `except`. */
     fun setScreen(screen: String?): Unit = main.run { host.setScreen(screen.orEmpty()) }
 

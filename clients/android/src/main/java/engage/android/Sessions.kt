@@ -55,6 +55,8 @@ internal class Sessions(
 
     fun setUser(next: String?): Unit = submit { firstUnlock.runOrHold { changeUser(next) } }
 
+    fun refreshToken(): Unit = submit { views?.session?.refreshToken() }
+
     fun setContext(next: JSONObject): Unit = submit { context = next }
 
     fun setViewFilter(next: Engage.ViewFilter?): Unit = submit {
