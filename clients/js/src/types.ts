@@ -70,7 +70,7 @@ export interface Options {
   environment?: { [Name in keyof Environment]?: Environment[Name] | undefined } | undefined;
 }
 
-/** The reason why `getToken` is called. */
+/** The reason why `getToken` is called. `expiring` also asks for a new token when the claims may have changed. */
 export type TokenReason = "start" | "expiring" | "refused";
 
 /** A WebSocket, or server-sent events (`"stream"`). */
@@ -106,6 +106,11 @@ export interface Engage {
    * already on screen. Waits up to 20 s for a connection and a response, and then rejects with the code `timeout`.
    */
   request(id: string): Promise<RequestResult>;
+  /**
+   * Announces that the user's claims have changed, as after a switch of workspace. The client calls `getToken`, and
+   * sends the token if they have. Later events, requests and new views wait for that.
+   */
+  refreshToken(): void;
   /**
    * Overrides the page's visibility. With `false`, the deliveries move to another visible device immediately. Pass `"page"`
    * to follow the page again.

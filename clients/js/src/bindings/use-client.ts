@@ -25,6 +25,7 @@ export const NOBODY: Client = {
   on: () => nothing,
   track: () => quiet(Promise.reject(failure("unauthorized", "track: no user is signed in"))),
   request: () => Promise.reject(failure("unauthorized", "request: no user is signed in")),
+  refreshToken: nothing,
   allows: () => false,
   look: nothing,
   setVisible: nothing,

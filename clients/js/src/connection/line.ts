@@ -15,8 +15,11 @@ import type { ClientMessage, NoticeMessage, ServerMessage, WelcomeMessage } from
 /** What the line tells its owner, and asks of it. */
 export interface LineEvents {
   state(state: State): void;
+  fetchOwn(why: TokenReason): Promise<string | null | undefined>;
   /** A token is about to be used: resolves when its user may connect, and what they have to say is at hand. If that took another tab's end, the token may be old: then with true. */
   identify(token: string): Promise<unknown>;
+  /** Passes this token or another tab's to `Line.token`, now or later. After a mere `check`, the line needs none. */
+  propose(token: string, why: TokenReason | "check"): void;
   hello(token: string): ClientMessage;
   welcome(message: WelcomeMessage): void;
   message(message: ServerMessage): void;
@@ -54,7 +57,7 @@ const HANDOVER_MS = 10_000;
 /** A timer that is this late says that the machine slept. */
 const SLEPT_MS = 2_000;
 
-export function createLine({ transport = "auto", url, token, getToken, fallbackAfterMs }: Options, environment: Found, store: Kept, events: LineEvents): Line {
+export function createLine({ transport = "auto", url, token, fallbackAfterMs }: Options, environment: Found, store: Kept, events: LineEvents): Line {
   const { WebSocket, fetch, now, setTimeout, clearTimeout } = environment;
   const found = [WebSocket && "websocket", fetch && typeof ReadableStream === "function" && "stream"];
   const transports = (transport === "auto" ? found.filter((one) => !!one) : [transport]) as Transport[];
@@ -144,9 +147,9 @@ export function createLine({ transport = "auto", url, token, getToken, fallbackA
     if (machine.phase() === "token") events.state({ name: "connecting", url: machine.url(), transport: "stream" });
   };
 
-  const ask = async (why: TokenReason): Promise<void> => {
+  const ask = async (why: TokenReason | "check"): Promise<void> => {
     try {
-      const answer = token ?? (await getToken?.(why));
+      const answer = await events.fetchOwn(why === "check" ? "expiring" : why);
       if (!answer) return machine.noToken("there is no token", true);
       // The store is opened only now, so that a page without a token leaves nothing behind.
       await (recalled ??= recall());
@@ -161,7 +164,7 @@ export function createLine({ transport = "auto", url, token, getToken, fallbackA
         machine.takeOver();
       } else if (!/^(closed|paused)/.test(machine.phase())) {
         // A closed or paused client must not keep the token, which may be another user's.
-        machine.token(answer);
+        events.propose(answer, why);
       }
     } catch (thrown) {
       events.failed(thrown);
@@ -197,7 +200,7 @@ export function createLine({ transport = "auto", url, token, getToken, fallbackA
 
   return {
     ...machine,
-    renew: () => void (machine.phase() === "token" || ask("expiring")),
+    renew: () => void (machine.phase() === "token" || ask("check")),
     count: () => count,
     handOver,
     send,

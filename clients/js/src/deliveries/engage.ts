@@ -113,7 +113,7 @@ export const connect: Connect = (options) => {
     const waiting = [...queue.keys(), ...[...screen.keys()].filter((key) => screen.get(key)?.isWaiting() || usage.isUnattended(key))];
     const unanswered = whole && { open, words, events: tracker.unanswered(), requested: requester.unanswered() };
     isSeen = isVisible() && !isClosed;
-    return { type: "here", visible: isSeen, ...page.presence(), open: [], words: [], waiting, requests: [...requests.values()], device: engage.device, ...unanswered };
+    return { type: "here", visible: isSeen, ...page.presence(), open: [], words: [], waiting, requests: [...requests.values()], claims: tabs?.token.claims(), device: engage.device, ...unanswered };
   };
 
   /** Tells the device what is on the screen. Later: it may be in the midst of handing out something. */
@@ -376,6 +376,8 @@ export const connect: Connect = (options) => {
     ready: () => whenReady(engage),
     track: tracker.track,
     request: requester.request,
+    refreshToken: () => tabs?.token.invalidate(),
+    expectToken: () => tabs?.token.expectToken(),
     on(name, listener) {
       const undo = on(name, listener);
       // Not before the caller has its undo, and all others listen who begin now.

@@ -57,4 +57,6 @@ export interface ViewClient extends Engage {
   sleepCount?(): number;
   /** Reports input that the client cannot notice itself, such as input inside a view. */
   noteInput?(): void;
+  /** The client's owner starts to fetch a token. The result takes that token, which is sent if its claims have changed. */
+  expectToken?(): ((token: string) => void) | undefined;
 }

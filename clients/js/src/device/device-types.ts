@@ -3,9 +3,11 @@
  */
 import type { FromTab, Presence, QueuedEvent, ToTab } from "../protocol/hub.ts";
 import type { NoticeMessage } from "../protocol/wire.ts";
-import type { Line } from "../connection/line.ts";
+import type { Line, LineEvents } from "../connection/line.ts";
 
-export interface DeviceEvents {
+export interface DeviceEvents extends Pick<LineEvents, "fetchOwn"> {
+  /** The claims of the previous leader's connection, if this tab has followed one. */
+  inheritedClaims(): string | undefined;
   isCached(): boolean;
   /** The current state of the tab that runs the device. */
   presence(): Presence;
@@ -22,6 +24,8 @@ export interface DeviceEvents {
 
 export interface Device {
   readonly line: Line;
+  /** Takes a token of this tab for its own posts. Returns false if it is another user's. */
+  accept(token: string): boolean;
   /** A tab says something. */
   receive(from: string, message: FromTab): void;
   /** Stores and sends an event that was tracked in this tab. */

@@ -17,9 +17,10 @@ import { type Answer, createOutbox, fitting, messageOf, type Word } from "../pro
 import { createResponseDeadline } from "./overdue.ts";
 import { BURST, PACE_MS, PER_MS, RESERVED, RETRY_MS } from "../protocol/pacing.ts";
 import { createRequestQueue } from "./request-queue.ts";
-import { createScreen } from "./screen.ts";
+import { createScreen, type Screen } from "./screen.ts";
 import { createServerClock } from "./server-clock.ts";
 import { createSession } from "./session.ts";
+import { createTokenChoice } from "./token-choice.ts";
 import { CLOSE_MS, openStore } from "../storage/storage.ts";
 import type { Options, State } from "../types.ts";
 import { type ClientMessage, type Key, keyOf, type ServerMessage, sizeOf } from "../protocol/wire.ts";
@@ -29,7 +30,12 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
   const { isCached, tell, resign } = host;
   const { now, random, setTimeout, clearTimeout } = environment;
   let outbox = createOutbox();
-  let screen = createScreen(outbox, tell);
+  const newScreen = (): Screen =>
+    createScreen(outbox, (tab, message) => {
+      if (message.type === "offer") tokens.noteOffer(tab);
+      tell(tab, message);
+    });
+  let screen = newScreen();
   let state: State | undefined;
   const attention = createAttention(environment);
   const grace = createGraceTimer(environment, () => rest());
@@ -56,9 +62,20 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     for (const word of [...(words as Word[]), ...outbox.words()]) outbox.add(word);
     save();
   });
+  const tokens = createTokenChoice(environment, {
+    ...host,
+    session,
+    currentLine: () => line,
+    currentScreen: () => screen,
+    hasUnconfirmedAnswers: () => outbox.size() > 0,
+    onProgress() {
+      status();
+      void pump();
+    },
+  });
   const unconfirmed = (): number => outbox.size() + events.size() + requests.size();
   const deadline = createResponseDeadline(environment, () => session.outboxKeys && state?.name !== "closed" && unconfirmed(), () => {
-    flush();
+    flush(outbox.words(), tokens.isSwitching() ? [] : events.unanswered());
     // The ping detects a dead connection. On a live one, the resend gets a response.
     if (line.phase() === "open") line.resume();
     for (const entry of outbox.unsent(0)) entry.sent = 0;
@@ -71,7 +88,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
   const status = (tab = ALL): void => {
     if (!state) return;
     const doubts = [...screen.tabs.values()].flatMap(({ doubt }) => doubt ?? []);
-    const connection = { state, isResting: !line.isSure(), doubts, serverAheadMs: serverClock.aheadMs() };
+    const connection = { state, isResting: !line.isSure() || tokens.isSwitching(), claims: tokens.claims(), doubts, serverAheadMs: serverClock.aheadMs() };
     tell(tab, { type: "status", status: { ...connection, user: session.userId, device: session.deviceId, pending: outbox.size(), canDefer: true, ...attention.status() } });
   };
 
@@ -102,7 +119,9 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     const messages: ClientMessage[] = [];
     if (mustRepeatToken) messages.push({ type: "token", token: session.bearer });
     mustRepeatToken = false;
-    messages.push(...attention.takeMessages(screen.visibility()));
+    const isSwitching = tokens.isSwitching();
+    // A device that becomes visible gets offers, and those must be for its new tags.
+    if (!isSwitching || !screen.isVisible()) messages.push(...attention.takeMessages(screen.visibility()));
     const entries = outbox.unsent(line.count());
     const leaving = fitting(entries.slice(0, Math.max(0, budget - messages.length)), 0, messageOf);
     for (const entry of leaving) {
@@ -114,8 +133,8 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     const canDefer = (request: Key): boolean => !entries.length && messages.length + 1 <= budget && !outbox.ack(request);
     deferrals.sendDue(screen.requests(), (request) => canDefer(request) && !!messages.push({ ...request }));
     // The result of a request for a campaign depends on whether its last delivery has settled.
-    if (!outbox.size()) messages.push(...requests.nextBatch(canRequest));
-    messages.push(...events.nextBatch(line.count(), budget - messages.length - RESERVED, sizeOf(JSON.stringify(messages))));
+    if (!outbox.size() && !isSwitching) messages.push(...requests.nextBatch(canRequest));
+    if (!isSwitching) messages.push(...events.nextBatch(line.count(), budget - messages.length - RESERVED, sizeOf(JSON.stringify(messages))));
     budget -= messages.length;
     return messages;
   };
@@ -123,6 +142,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
   /** Sends what waits. A stream rests only when all has its answer, also that nobody looks: others shall have what was shown here. */
   const pump = async (hasNew?: boolean): Promise<void> => {
     deadline.update(hasNew);
+    tokens.advance();
     if (line.phase() === "open") await line.send(due());
     rest();
   };
@@ -155,12 +175,13 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     deadline.restart();
     save();
     screen.place();
-    if (requests.size()) void pump();
+    if (requests.size() || tokens.isSwitching()) void pump();
   };
 
   const forget = (): void => {
     outbox = createOutbox();
-    screen = createScreen(outbox, tell);
+    screen = newScreen();
+    tokens.reset();
     events.cancel();
     events = newQueue();
     requests.clear();
@@ -172,7 +193,8 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     requests.resend();
     mustRepeatToken = false;
     attention.record(host.presence());
-    const [message, refs] = buildHello(options, { token, device: session.deviceId, ...attention.greet(screen.visibility()), open: screen.open() }, outbox.unsent(line.count()));
+    const visibility = tokens.isSwitching() ? "hidden" : screen.visibility();
+    const [message, refs] = buildHello(options, { token, device: session.deviceId, ...attention.greet(visibility), open: screen.open() }, outbox.unsent(line.count()));
     helloRefs = refs;
     return message;
   };
@@ -253,6 +275,11 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
       void pump();
     },
     identify: async (token) => (session.accept(token) ? session.load() : line.finish("other_user", "")),
+    fetchOwn: host.fetchOwn,
+    propose(token, why) {
+      // A check follows the end of a tab, which may only be loading its next page. Its claims stay meanwhile.
+      if (why !== "check" || line.phase() === "token" || tokens.hasCurrentClaims(token)) tokens.propose(token, why === "refused");
+    },
     hello,
     welcome({ acks, dismissals, features, server_time }) {
       welcomedAt = server_time;
@@ -269,6 +296,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
 
   return {
     line,
+    accept: session.accept,
     receive(from, message) {
       if (message.type === "say") say(from, message.n, message.word);
       else if (message.type === "reconnect") line.restart();
@@ -277,18 +305,20 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
         if (line.phase() === "open") line.send([message]);
       } else {
         if (message.type === "here") {
-          const { visible, usedAt, open, waiting, words, isBeat, isReleased, doubt } = message;
+          const { visible, usedAt, open, waiting, words, isBeat, isReleased, doubt, claims } = message;
           session.deviceId ||= message.device;
           if (!screen.tabs.has(from)) repairStore();
           const activeBefore = screen.active();
-          const hasNewDoubt = doubt !== undefined && doubt !== screen.tabs.get(from)?.doubt;
-          screen.tabs.set(from, { visible, usedAt, isReleased, doubt });
+          const before = screen.tabs.get(from);
+          const hasNewDoubt = doubt !== undefined && doubt !== before?.doubt;
+          screen.tabs.set(from, { visible, usedAt, isReleased, doubt, claims });
           if (hasNewDoubt) line.doubt();
           attention.record(message);
           // A restored page may show a delivery that has ended since. Only a hello can find that out.
           if (open.filter((offer) => screen.adopt(offer, from)).length && /^open/.test(line.phase())) line.restart();
           screen.setTabState(from, waiting, message.requests);
           for (const [n, word] of words) say(from, n, word);
+          tokens.observe(from, message, before?.claims);
           events.enqueue(message.events ?? []);
           requests.enqueue(message.requested ?? []);
           if (message.notice) heard(message.notice);
@@ -299,6 +329,8 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
         } else if (screen.tabs.delete(from)) {
           // The person may have signed out there.
           line.renew();
+          // The next tab must learn of a switch before it gets the offers.
+          if (tokens.isSwitching()) status();
         }
         screen.place();
         void pump();
@@ -334,6 +366,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     async close() {
       clearTimeout(pumpTimer as never);
       deferrals.reset();
+      tokens.reset();
       grace.update(false);
       line.finish("closed", "");
       await inTime(environment, CLOSE_MS, store.flushed()).catch(() => {});

@@ -26,6 +26,7 @@ interface Sight {
   readonly usedAt: number;
   readonly isReleased?: boolean;
   readonly doubt?: number;
+  readonly claims?: string;
 }
 
 export interface Screen {

@@ -92,7 +92,8 @@ export function createSession(
       const { sub } = claimsOf(token);
       if (session.userId && sub !== session.userId) return false;
       session.userId = sub;
-      session.bearer = token;
+      // The leader's token is chosen among those of all tabs.
+      if (!session.outboxKeys) session.bearer = token;
       return true;
     },
     async load() {

@@ -3,6 +3,7 @@
  * clock but a counter: a test says when the time of something is over.
  */
 import type { DeliveryState } from "../types.ts";
+import { claimsOf } from "../protocol/token.ts";
 import { type ConfirmMessage, type DeferMessage, type ErrorMessage, isSettled, type Key, keyOf, type Revised, type ServerMessage } from "../protocol/wire.ts";
 import { type AnswerFields, storeAnswer } from "./answers.ts";
 import { lifeOf } from "./life.ts";
@@ -16,6 +17,13 @@ interface Spread {
   engagement: Engagement;
   revision: number;
   readonly window: string;
+}
+
+/** A begun delivery resumes whatever the device's tags are. */
+function suits({ engagement, step, data }: Stored, { token }: Attached): boolean {
+  const { tags = {} } = claimsOf(token);
+  const matches = Object.entries(engagement.match ?? {}).every(([key, value]) => [tags[key]].flat().includes(value));
+  return matches || step > 0 || data !== null;
 }
 
 export class FakeLedger {
@@ -165,8 +173,15 @@ export class FakeLedger {
     for (const one of this.deliveries) if (one.late && !one.holders.size && !isSettled(one.state)) this.settle(one, "expired", undefined, "expired");
     const byPriority = [...this.deliveries].sort((one, other) => (other.engagement.priority ?? 0) - (one.engagement.priority ?? 0));
     for (const one of byPriority) {
+      this.withdrawFromUnsuited(one);
       this.grant(one);
       if (!isSettled(one.state) && !one.snoozed && !one.late) for (const device of this.targets(one)) this.offer(one, device);
+    }
+  }
+
+  private withdrawFromUnsuited(one: Stored): void {
+    for (const device of this.attached.values()) {
+      if (!suits(one, device) && one.holders.delete(device.device)) device.send(withdrawOf(one, "moved"));
     }
   }
 
@@ -229,7 +244,7 @@ export class FakeLedger {
 
   /** Who should be offered it now. A visible holder keeps it, and so does one that may come back. */
   private targets(one: Stored): Attached[] {
-    const all = [...this.attached.values()];
+    const all = [...this.attached.values()].filter((device) => suits(one, device));
     if (one.device !== undefined) return all.filter(({ device }) => device === one.device);
     if (one.engagement.targets === "all") return all;
     const active = all.filter(({ visible }) => visible).sort((a, b) => b.order - a.order)[0];

@@ -24,7 +24,6 @@ export interface Peer {
 export interface Live extends Attached {
   readonly user: string;
   readonly peer: Peer;
-  token: string;
 }
 
 /** Options for a `FakeServer`. */
@@ -169,6 +168,7 @@ export class FakeNode {
       const renewed = this.userOf(String(message.token));
       if (renewed !== user) this.refuse(live.peer, typeof renewed === "object" ? renewed.code : "forbidden");
       live.token = String(message.token);
+      ledger.fill();
     }
     if (message.type === "visible" && live) {
       if (message.visible && !live.visible) live.order = this.tick();

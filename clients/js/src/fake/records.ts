@@ -13,6 +13,8 @@ export interface Engagement {
   readonly scope?: "user" | "device";
   readonly targets?: "active" | "all";
   readonly priority?: number;
+  /** Like a campaign's `audience.match`. Until the delivery is begun, only devices whose token has these tags hold it. */
+  readonly match?: Readonly<Record<string, string | number | boolean>>;
   /** A user sees one delivery of a group at a time. */
   readonly group?: string;
   /** If set, a dismissal snoozes the delivery until {@link FakeServer.wake}. */
@@ -32,6 +34,8 @@ export interface Requestable extends Engagement {
 /** A connection that has said hello. */
 export interface Attached {
   readonly device: string;
+  /** The device's latest token. */
+  token: string;
   visible: boolean;
   /** Grows: when it became visible. */
   order: number;

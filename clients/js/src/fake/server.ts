@@ -60,7 +60,7 @@ export class FakeServer {
   }
 
   /** Returns an unsigned user token that only the fake server accepts. */
-  token(user: string, claims: { exp?: number; device?: string } = {}): string {
+  token(user: string, claims: { exp?: number; device?: string; [claim: string]: unknown } = {}): string {
     const text = encodeURIComponent(JSON.stringify({ sub: user, ...claims }));
     const bytes = text.replace(/%(..)/g, (_, hex: string) => String.fromCharCode(parseInt(hex, 16)));
     return `e30.${btoa(bytes).replace(/\+/g, "-").replace(/\//g, "_").replace(/=/g, "")}.fake`;

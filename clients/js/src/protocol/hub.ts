@@ -81,6 +81,10 @@ export interface Presence {
   readonly requested?: readonly QueuedRequest[];
   /** A notice that has arrived on the tab's connection after another tab took the lead. */
   readonly notice?: NoticeMessage;
+  /** The lasting claims of the tab's latest token, or `UNKNOWN_CLAIMS`. */
+  readonly claims?: string;
+  /** A fresh token, which the device has asked for. */
+  readonly token?: string;
   /** The device's id, where the tab has heard of it. */
   readonly device: string;
 }
@@ -114,6 +118,8 @@ export type ToTab =
   | { readonly type: "error"; readonly code: string; readonly message: string; readonly retry: boolean }
   /** The leader's page has become visible or hidden. The envelope has the value. */
   | { readonly type: "visibility" }
+  /** The device needs a fresh token from this tab. Only a tab that reports its claims is asked. */
+  | { readonly type: "token" }
   /** A new device asks who is here. */
   | { readonly type: "who" };
 
@@ -122,7 +128,7 @@ export interface Status {
   readonly user: string | undefined;
   readonly device: string;
   readonly pending: number;
-  /** It counts as open, but has no connection, or one of which nobody knows whether it is alive. */
+  /** It counts as open, but has no connection, or one of which nobody knows whether it is alive, or it is switching to other claims. */
   readonly isResting: boolean;
   /** A tab of 0.8.0 waits for grants only if this is set. */
   readonly canDefer: true;
@@ -135,7 +141,12 @@ export interface Status {
   readonly doubts: readonly number[];
   /** How far the server's clock is ahead of the local clock. */
   readonly serverAheadMs?: number;
+  /** The lasting claims of the connection's token. */
+  readonly claims?: string;
 }
+
+/** The claims of a tab whose app has announced a change. They differ from those of every token. */
+export const UNKNOWN_CLAIMS = "";
 
 /** All tabs, as an address. */
 export const ALL = "*";

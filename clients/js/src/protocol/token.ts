@@ -9,6 +9,7 @@ export interface Claims {
   readonly exp?: number;
   /** The only device it is good for. */
   readonly device?: string;
+  readonly tags?: Readonly<Record<string, unknown>>;
 }
 
 /** Whether a text is a JWT that names its user. */
@@ -31,6 +32,18 @@ export function claimsOf(token: string): Claims {
   } catch {
     return {};
   }
+}
+
+/** The times, and the claims that identify one token: those of JWT and OpenID Connect, and those of Microsoft Entra ID. */
+const PER_TOKEN_CLAIM = /^(iat|exp|nbf|auth_time|jti|nonce|at_hash|c_hash|uti|rh|aio)$/;
+
+const withSortedKeys = (_key: string, value: unknown): unknown =>
+  value && typeof value === "object" && !Array.isArray(value) ? Object.fromEntries(Object.entries(value).sort()) : value;
+
+/** Returns a text that is equal for two tokens unless a claim such as the tags has changed. */
+export function lastingClaimsOf(token: string): string {
+  const lasting = Object.entries(claimsOf(token)).filter(([name]) => !PER_TOKEN_CLAIM.test(name));
+  return JSON.stringify(Object.fromEntries(lasting), withSortedKeys);
 }
 
 export const INVALID_TOKEN = "getToken: invalid token";

@@ -6,9 +6,10 @@
 import { createDevice } from "../device/device.ts";
 import type { Found } from "../platform/environment.ts";
 import { createGroup, type Group, type GroupEvents } from "./group.ts";
-import { ALL, type FromTab, type Presence, type QueuedEvent, type ToTab } from "../protocol/hub.ts";
+import { ALL, type FromTab, type Presence, type QueuedEvent, type ToTab, UNKNOWN_CLAIMS } from "../protocol/hub.ts";
 import type { PageState } from "../platform/life-cycle.ts";
-import { isToken } from "../protocol/token.ts";
+import { INVALID_TOKEN, isToken } from "../protocol/token.ts";
+import { createTabToken, type TabToken } from "./tab-token.ts";
 import type { Options } from "../types.ts";
 
 export interface PageEvents extends Pick<GroupEvents, "isPageVisible" | "isFrozen" | "isClosed"> {
@@ -18,6 +19,7 @@ export interface PageEvents extends Pick<GroupEvents, "isPageVisible" | "isFroze
 }
 
 export interface Tabs {
+  readonly token: TabToken;
   post(message: FromTab): void;
   /** Passes a tracked event to the device. */
   submit(event: QueuedEvent): void;
@@ -36,7 +38,7 @@ export interface Tabs {
 const TAB = "engage:tab";
 
 export function createTabs(given: Options, environment: Found, page: PageEvents): Tabs {
-  const { pageState, told, presence } = page;
+  const { pageState, presence } = page;
   // The user of an unreadable token is unknown, so the client must not share data with any other client.
   const options: Options = given.token && !isToken(given.token) ? { ...given, storage: "memory", tabs: false } : given;
   const { locks, BroadcastChannel, sessionStorage, random } = environment;
@@ -48,6 +50,39 @@ export function createTabs(given: Options, environment: Found, page: PageEvents)
   let group: Group | undefined;
   /** The group of a page that goes, and was led: its last words go there. */
   let left: Group | undefined;
+  let inheritedClaims: string | undefined;
+
+  const report = (fields?: Partial<Presence>): void => {
+    if (!page.isClosed()) post({ ...presence(), isBeat: true, ...fields });
+  };
+
+  const token = createTabToken(options, environment.now, (changed) => {
+    if (changed) device.accept(changed);
+    report();
+  });
+
+  /** If this fails, the device asks again. */
+  const sendFreshToken = async (): Promise<void> => {
+    // A React component may announce a change in an effect that runs before its parent has updated `getToken`.
+    await undefined;
+    try {
+      const fresh = token.recent() ?? (await token.fetchOwn("expiring"));
+      if (!fresh) return device.line.noToken("there is no token", true);
+      if (!isToken(fresh)) throw INVALID_TOKEN;
+      if (!device.accept(fresh)) return device.line.finish("other_user", "");
+      // The app may have announced another change meanwhile.
+      if (token.claims() === UNKNOWN_CLAIMS) return await sendFreshToken();
+      report({ token: fresh });
+    } catch (thrown) {
+      page.told({ type: "error", code: "no_token", message: `${thrown}`, retry: true });
+    }
+  };
+
+  const told = (message: ToTab): void => {
+    if (message.type === "status" && message.status.claims) inheritedClaims = isLed() ? message.status.claims : undefined;
+    if (message.type === "token") void sendFreshToken();
+    else page.told(message);
+  };
 
   /** Another tab leads. */
   const isLed = (): boolean => !!group && !group.isLeader();
@@ -65,6 +100,8 @@ export function createTabs(given: Options, environment: Found, page: PageEvents)
   const device = createDevice(options, environment, {
     isCached: () => pageState() === "cached",
     presence,
+    fetchOwn: token.fetchOwn,
+    inheritedClaims: () => inheritedClaims,
     async ownId(id) {
       if (isShared || !sessionStorage) return id;
       // It survives reloads. While the page is there it has the id alone: a copy of the tab gets a copy of what is kept.
@@ -82,6 +119,7 @@ export function createTabs(given: Options, environment: Found, page: PageEvents)
         try {
           group = createGroup(name, me, environment, {
             ...page,
+            told,
             asked: device.receive,
             lost() {
               part(true);
@@ -128,6 +166,7 @@ export function createTabs(given: Options, environment: Found, page: PageEvents)
 
   void device.line.start();
   return {
+    token,
     post,
     submit(event) {
       (isLed() ? group : left)?.ask({ ...presence(), isBeat: true, events: [event] });

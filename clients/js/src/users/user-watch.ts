@@ -2,11 +2,12 @@
  * Notices a sign-in or sign-out without a page load, for `start` and `<Engage>`. It checks the token after
  * navigation, when the tab becomes visible, on the event `engage-user-change`, and before a request. An app may give
  * none of these signs, so it also checks on input while a view is open, and before an answer is sent.
+ * The client gets each token, so that it also notices a switch of workspace.
  *
  * A page from the back/forward cache still has its previous user's views. If a later page of the tab has seen another
  * user or none, the client is replaced before the page is painted. Otherwise nothing is sent before a check.
  */
-import type { AnswerGate, OwnerOptions, ViewDelivery } from "../deliveries/for-views.ts";
+import type { AnswerGate, OwnerOptions, ViewClient, ViewDelivery } from "../deliveries/for-views.ts";
 import { findEnvironment } from "../platform/environment.ts";
 import { failure, quiet } from "../platform/error.ts";
 import { INPUT_EVENTS, isFromUser } from "../platform/life-cycle.ts";
@@ -87,7 +88,7 @@ function inputSpacingMs({ deliveries }: Engage): number {
 }
 
 /** `client` returns the current client. `replaceClient` must close it and create the next one before it returns. */
-export function watchUser(getToken: GetToken, client: () => Engage, replaceClient: () => void): UserWatch {
+export function watchUser(getToken: GetToken, client: () => ViewClient, replaceClient: () => void): UserWatch {
   /** The user of each client's first token, or an empty string if nobody was signed in. */
   const users = new WeakMap<Engage, string | undefined>();
   /** The token of the latest check, which saves the new client a round trip. */
@@ -141,6 +142,7 @@ export function watchUser(getToken: GetToken, client: () => Engage, replaceClien
     const wasStale = isStale();
     const startedAt = changes;
     const checked = client();
+    const passToken = checked.expectToken?.();
     const answers = heldAnswers.list();
     hasNewInput = false;
     checkStartedAt = performance.now();
@@ -157,6 +159,10 @@ export function watchUser(getToken: GetToken, client: () => Engage, replaceClien
         // On a restored page, the sign-out came first.
         if ((token || wasRestored) && users.get(checked)) heldAnswers.discard(replaceClient);
         else replaceClient();
+      } else if (isActive()) {
+        // These answers were given under the previous claims.
+        heldAnswers.release(answers);
+        passToken?.(token);
       }
     } catch (error) {
       failures++;

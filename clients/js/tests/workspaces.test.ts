@@ -1,0 +1,267 @@
+/**
+ * A user who switches between workspaces, in one tab or across tabs. The token's tags name the workspace.
+ */
+import assert from "node:assert/strict";
+import { afterEach, beforeEach, describe, test } from "node:test";
+import type { ViewClient } from "../src/deliveries/for-views.ts";
+import { claimsOf } from "../src/protocol/token.ts";
+import type { Options } from "../src/types.ts";
+import { Browser, type Tab } from "./lib/browser.ts";
+import { type Client, World } from "./lib/setup.ts";
+
+let world: World;
+let browser: Browser;
+beforeEach(() => {
+  world = new World();
+  browser = new Browser(world.clock, world.environment);
+});
+afterEach(() => world.end());
+
+const LIFE_MS = 600_000;
+let tokenCount = 0;
+
+/** A page of the app, and the state behind its token route. */
+interface App {
+  user: string;
+  workspace: string;
+  isRouteDown: boolean;
+  fetches: number;
+  readonly tab: Tab;
+}
+
+/** Each token differs in its times, its ID, its nonce and the order of its keys. */
+function tokenOf({ user, workspace }: App): string {
+  const id = ++tokenCount;
+  const tags = id % 2 ? { workspace, role: "admin" } : { role: "admin", workspace };
+  const iat = Math.floor(world.clock.now / 1000);
+  return world.server.token(user, { iat, exp: iat + LIFE_MS / 1000, jti: `${id}`, nonce: `n${id}`, tags });
+}
+
+async function open(workspace: string, options: Partial<Options> = {}): Promise<App & { client: Client }> {
+  await world.clock.pass(10);
+  const app: App = { user: "ann", workspace, isRouteDown: false, fetches: 0, tab: browser.open() };
+  const getToken = async (): Promise<string> => {
+    app.fetches++;
+    if (app.isRouteDown) throw new Error("the route is down");
+    return tokenOf(app);
+  };
+  const client = await world.connect({ device: undefined, getToken, ...options, environment: app.tab.environment }).open();
+  await world.clock.pass(10);
+  return Object.assign(app, { client });
+}
+
+/** The messages of these types that the server has received, with the workspace of each token. */
+const received = (...types: string[]): string[] =>
+  world.server.received
+    .filter(({ type }) => types.includes(type as string))
+    .map(({ type, token }) => (token ? `${type} ${claimsOf(token as string).tags?.workspace}` : `${type}`));
+
+/** The device's workspaces in order, without repetitions. */
+const workspaces = (): string[] =>
+  received("hello", "token")
+    .map((line) => line.split(" ")[1] as string)
+    .filter((workspace, index, all) => workspace !== all[index - 1]);
+
+const publishFor = (workspace: string): unknown => world.server.publish("ann", { id: workspace, steps: 2, match: { workspace } });
+
+for (const transport of ["websocket", "stream"] as const) {
+  describe(`refreshToken over ${transport}`, () => {
+    test("replaces the views on the same connection", async () => {
+      const app = await open("acme", { transport });
+      publishFor("acme");
+      publishFor("bigco");
+      const first = await app.client.offered("acme");
+      app.workspace = "bigco";
+      app.client.engage.refreshToken();
+      await app.client.offered("bigco");
+      assert.equal(first.signal.aborted, true);
+      assert.deepEqual(received("hello", "token"), ["hello acme", "token bigco"]);
+    });
+
+    test("sends earlier answers first, and later events and requests last", async () => {
+      const app = await open("acme", { transport });
+      publishFor("acme");
+      const survey = await app.client.offered("acme");
+      world.server.loseNextConfirm();
+      void survey.step(1, { score: 9 });
+      app.workspace = "bigco";
+      app.client.engage.refreshToken();
+      await world.clock.pass(1000);
+      assert.deepEqual(received("token"), [], "the answer is unconfirmed");
+      await world.until(() => received("token").length);
+      app.workspace = "acme";
+      app.client.engage.refreshToken();
+      void app.client.engage.track("opened");
+      void app.client.engage.request("feedback");
+      await world.until(() => received("track", "request").length === 2);
+      assert.deepEqual(received("token", "track", "request"), ["token bigco", "token acme", "request", "track"]);
+    });
+  });
+}
+
+describe("refreshToken", () => {
+  test("sends nothing if only the times, the ID, the nonce or the order of keys differ", async () => {
+    const app = await open("acme");
+    app.client.engage.refreshToken();
+    void app.client.engage.track("opened");
+    await world.clock.pass(60_000);
+    assert.deepEqual(received("hello", "token", "track"), ["hello acme", "track"]);
+    assert.equal(app.fetches, 2);
+  });
+
+  test("never sends another user's token", async () => {
+    const app = await open("acme");
+    Object.assign(app, { user: "bob", workspace: "bigco" });
+    app.client.engage.refreshToken();
+    await world.until(() => app.client.engage.state.name === "closed");
+    assert.deepEqual(app.client.engage.state, { name: "closed", code: "other_user", reason: "" });
+    assert.deepEqual(workspaces(), ["acme"]);
+  });
+
+  test("retries a failed fetch, and shows nothing new meanwhile", async () => {
+    const app = await open("acme");
+    Object.assign(app, { workspace: "bigco", isRouteDown: true });
+    app.client.engage.refreshToken();
+    publishFor("acme");
+    publishFor("bigco");
+    void app.client.engage.track("opened");
+    await world.clock.pass(25_000);
+    assert.equal(app.fetches, 4);
+    assert.deepEqual(received("track"), []);
+    assert.ok(app.client.told.includes("error no_token"));
+    app.isRouteDown = false;
+    await app.client.offered("bigco");
+    assert.deepEqual(app.client.ids, ["bigco"]);
+  });
+
+  test("sends an offline answer with the token under which it was given", async () => {
+    const app = await open("acme");
+    publishFor("acme");
+    const survey = await app.client.offered("acme");
+    world.server.stop();
+    void survey.step(1, { score: 9 });
+    app.workspace = "bigco";
+    app.client.engage.refreshToken();
+    await world.clock.pass(3000);
+    world.server.start();
+    await world.until(() => workspaces().includes("bigco"), 60_000);
+    assert.deepEqual(received("hello", "token"), ["hello acme", "hello acme", "token bigco"]);
+    assert.equal(world.server.delivery("ann", "acme")?.step, 1);
+  });
+
+  test("is not undone by an earlier fetch that returns later", async () => {
+    const app = await open("acme");
+    const passToken = (app.client.engage as ViewClient).expectToken?.();
+    const earlier = tokenOf(app);
+    app.workspace = "bigco";
+    app.client.engage.refreshToken();
+    await world.until(() => received("token").length);
+    passToken?.(earlier);
+    await world.clock.pass(1000);
+    assert.deepEqual(workspaces(), ["acme", "bigco"]);
+  });
+
+  test("calls getToken only after its caller has returned", async () => {
+    const app = await open("acme");
+    app.client.engage.refreshToken();
+    app.workspace = "bigco";
+    await world.until(() => workspaces().includes("bigco"));
+  });
+
+  test("does nothing with a fixed token", async () => {
+    const client = await world.connect({ token: world.server.token("ann") }).open();
+    client.engage.refreshToken();
+    publishFor("acme");
+    world.server.publish("ann", { id: "all" });
+    await client.offered("all");
+    assert.deepEqual(received("token"), []);
+  });
+});
+
+describe("tabs in different workspaces", () => {
+  test("each show only their own workspace's views", async () => {
+    publishFor("acme");
+    publishFor("bigco");
+    const acme = await open("acme");
+    await acme.client.offered("acme");
+    acme.tab.look(false);
+    const bigco = await open("bigco");
+    await bigco.client.offered("bigco");
+    assert.equal(bigco.fetches, 1, "the page load's token is used");
+    for (const stayMs of [500, 5000, 500, 5000]) {
+      for (const [from, to] of [[bigco, acme], [acme, bigco]] as const) {
+        from.tab.look(false);
+        to.tab.look(true);
+        await world.clock.pass(stayMs);
+        assert.deepEqual(to.client.engage.deliveries.map(({ id }) => id), [to.workspace]);
+      }
+    }
+    assert.deepEqual([...new Set(acme.client.ids), ...new Set(bigco.client.ids)], ["acme", "bigco"]);
+  });
+
+  test("a view for all workspaces follows the user", async () => {
+    world.server.publish("ann", { id: "all", steps: 2 });
+    const acme = await open("acme");
+    await acme.client.offered("all");
+    acme.tab.look(false);
+    await (await open("bigco")).client.offered("all");
+  });
+
+  for (const isVisible of [true, false]) {
+    test(`the ${isVisible ? "visible" : "hidden"} tab that was used last also decides on renewals and reconnects`, async () => {
+      const leader = await open("acme");
+      const follower = await open("bigco");
+      if (!isVisible) for (const { tab } of [leader, follower]) tab.look(false);
+      await world.clock.pass(2 * LIFE_MS);
+      world.server.cut();
+      await world.clock.pass(LIFE_MS);
+      assert.deepEqual(workspaces(), ["acme", "bigco"]);
+      assert.ok(leader.client.isOpen && leader.fetches < 8 && follower.fetches < 8);
+    });
+  }
+
+  test("a frozen tab does not let the token expire", async () => {
+    const leader = await open("acme");
+    const follower = await open("bigco");
+    for (const { tab } of [leader, follower]) tab.look(false);
+    await world.clock.pass(10);
+    follower.tab.freeze();
+    await world.clock.pass(2 * LIFE_MS);
+    assert.deepEqual(received("hello"), ["hello acme"]);
+    assert.deepEqual(workspaces(), ["acme", "bigco", "acme"]);
+  });
+
+  for (const [role, stayMs] of [["follower", 1000], ["leader", 5000]] as const) {
+    test(`a hidden tab keeps the tags while the ${role} loads its next page`, async () => {
+      (await open("acme")).tab.look(false);
+      const first = await open("bigco");
+      await world.clock.pass(stayMs);
+      first.tab.close();
+      await world.clock.pass(1000);
+      await open("bigco");
+      await world.clock.pass(30_000);
+      assert.deepEqual(workspaces(), ["acme", "bigco"]);
+    });
+  }
+
+  test("a tab does not bring back claims that have changed for the whole session", async () => {
+    const one = await open("acme");
+    const two = await open("acme");
+    one.workspace = two.workspace = "bigco";
+    two.client.engage.refreshToken();
+    await world.clock.pass(2000);
+    one.tab.focus();
+    await world.clock.pass(2000);
+    assert.deepEqual(received("hello", "token"), ["hello acme", "token bigco"]);
+  });
+});
+
+test("tabs in one workspace fetch and send no further token", async () => {
+  const apps = [await open("acme"), await open("acme")];
+  for (const { tab } of [...apps, ...apps]) {
+    tab.focus();
+    await world.clock.pass(6000);
+  }
+  assert.deepEqual(received("hello", "token"), ["hello acme"]);
+  assert.deepEqual(apps.map(({ fetches }) => fetches), [1, 1]);
+});
