@@ -13,6 +13,9 @@ import { nodesOf, parse } from "./syntax.mjs";
 /** These constants are long texts, which compress better apart from the code. */
 const LONG_TEXT = /^let (STYLES|WORDS) =/;
 
+/** No property is shortened to these, which `.ci/check-browsers.mjs` would mistake for APIs that some browsers lack. */
+const BROWSER_API_NAMES = ["ml", "xr"];
+
 /**
  * @param {string} script
  * @param {import("oxc-minify").MinifyOptions} options
@@ -71,5 +74,5 @@ export async function compact(script) {
   // Oxc inlines a function that is called once, but not an arrow function, so this pass comes first.
   const inlined = await runOxc(arrangeStatements(script), { module: true, mangle: false, codegen: { removeWhitespace: false } });
   const include = new RegExp(`^(${findInternalNames(script).join("|")})$`);
-  return runOxc(convertToArrows(inlined), { module: true, mangleProps: { include } });
+  return runOxc(convertToArrows(inlined), { module: true, mangleProps: { include, reserved: BROWSER_API_NAMES } });
 }
