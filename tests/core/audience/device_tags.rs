@@ -13,7 +13,7 @@ use engage::ledger::model::time::LedgerTime;
 use engage::ledger::model::version::Version;
 use engage::ledger::personalize::fill;
 use engage::ledger::reads::explain::Cause;
-use engage::ledger::responses::ResponseChange;
+use engage::ledger::responses::StoreChange;
 use engage::ledger::targeting::tags::Tags;
 use serde_json::{Value, json};
 
@@ -94,7 +94,7 @@ fn values_of_put(harness: &mut Harness, spec: CampaignSpec) -> Vec<String> {
 /// Returns the attributes that the response began with.
 fn recorded(harness: &Harness) -> Value {
     let first = harness.response_changes.iter().find_map(|change| match change {
-        ResponseChange::Put(response, _) if response.record.data.is_some() => Some(response),
+        StoreChange::Put(response, _) if response.record.data.is_some() => Some(response),
         _ => None,
     });
     first.unwrap().record.attributes.as_ref().map_or(Value::Null, |json| serde_json::from_slice(&json.0).unwrap())
