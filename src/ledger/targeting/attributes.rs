@@ -174,8 +174,10 @@ impl AttributePatch {
             value => Ok((name.as_str().into(), value)),
         };
         let patch = AttributePatch(object.iter().map(change).collect::<Result<BTreeMap<_, _>, _>>()?.into_iter().collect());
+        let values = || patch.iter().filter_map(|(name, value)| Some((name, value?)));
+        let bytes = values().map(|(name, value)| json_bytes(name, value)).sum();
         // A patch may replace all names with others.
-        let fits = patch.0.len() <= 2 * ATTRIBUTES_MAX && Attributes::default().patched(&patch).is_some();
+        let fits = patch.0.len() <= 2 * ATTRIBUTES_MAX && is_within_limits(values().count(), bytes);
         if fits { Ok(patch) } else { Err(AttributesError::TooLarge) }
     }
 

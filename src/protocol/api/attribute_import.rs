@@ -29,10 +29,10 @@ pub(crate) fn read(body: &[u8]) -> Result<Vec<Result<UserPatch, BodyError>>, Bod
 fn read_item(index: usize, item: &RawValue) -> Result<UserPatch, BodyError> {
     let fields = Fields::read(item.get().as_bytes(), &["user", "attributes"]).map_err(|error| error.under(&format!("items[{index}]")))?;
     let user = fields.id("user", UserId::parse)?;
-    let attributes = fields.value("attributes").map(RawValue::get).filter(|text| text.starts_with('{'));
+    let attributes = fields.value("attributes").filter(|raw| raw.get().starts_with('{'));
     let attributes = attributes.ok_or_else(|| BodyError::bad("attributes", "must be a JSON object"))?;
-    if attributes.len() > ATTRIBUTES_TEXT_MAX_BYTES {
+    if attributes.get().len() > ATTRIBUTES_TEXT_MAX_BYTES {
         return Err(AttributesError::TooLarge.into());
     }
-    Ok(UserPatch { user, patch: targeting::attribute_patch(attributes.as_bytes())? })
+    Ok(UserPatch { user, patch: targeting::attribute_patch_of(attributes)? })
 }

@@ -171,11 +171,18 @@ fn comparison_warnings(tags: &BTreeMap<String, BTreeSet<String>>) -> impl Iterat
 /// # Errors
 /// [`BodyError`], which names the attribute if one is at fault.
 pub(crate) fn attribute_patch(body: &[u8]) -> Result<AttributePatch, BodyError> {
-    let malformed = |error: serde_json::Error| BodyError::Malformed(format!("the body is not JSON: {error}"));
-    let raw: &RawValue = serde_json::from_slice(body).map_err(malformed)?;
-    let json: Value = serde_json::from_str(&well_formed(raw.get())).map_err(malformed)?;
+    attribute_patch_of(serde_json::from_slice(body).map_err(|error| not_json(&error))?)
+}
+
+/// Like [`attribute_patch`], for a value in a body that has been parsed.
+pub(super) fn attribute_patch_of(raw: &RawValue) -> Result<AttributePatch, BodyError> {
+    let json: Value = serde_json::from_str(&well_formed(raw.get())).map_err(|error| not_json(&error))?;
     let object = json.as_object().ok_or_else(|| BodyError::Malformed("the body must be a JSON object".to_owned()))?;
     AttributePatch::from_json(object).map_err(BodyError::from)
+}
+
+fn not_json(error: &serde_json::Error) -> BodyError {
+    BodyError::Malformed(format!("the body is not JSON: {error}"))
 }
 
 impl From<AttributesError> for BodyError {
