@@ -1,1 +1,0 @@
-import{TemplateGallery as e}from"./TemplateGallery-COhVqUb4.js";import{Xr as t,jt as n}from"./index-DLFV0Vk-.js";var r=t();function i(){return r.jsx(n,{title:`New campaign`,description:`Choose a template. You can change everything before you launch it.`,children:r.jsx(e,{})})}export{i as default};
