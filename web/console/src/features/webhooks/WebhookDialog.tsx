@@ -34,9 +34,11 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
   };
   const { form, bind, notice, forget } = useKeptFields(`webhook ${webhook?.name ?? ""}`, initial);
   const { name, url, format, match, outcomes, ids, batch, partialAfter } = form;
-  const postsUnfinished = format !== "" && outcomes.length === 0;
+  const isChat = format !== "";
+  // A chat webhook without selected outcomes posts responses, also unfinished ones after `partialAfter`.
+  const postsUnfinished = isChat && outcomes.length === 0;
   // A chat cannot show a deletion. It stays in the list while it is selected, so that it can be cleared.
-  const types = Object.keys(LABELS).filter((type) => type !== DELETIONS || !format || outcomes.includes(type));
+  const types = Object.keys(LABELS).filter((type) => type !== DELETIONS || !isChat || outcomes.includes(type));
   const save = useMutation({
     mutationFn: () => {
       // A stored ID can start or end with a space.
@@ -58,6 +60,7 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
       forget();
       if (!secret) onClose();
     },
+    // The result has the secret, which must not stay in the cache.
     gcTime: 0,
   });
   if (save.data?.secret) {
@@ -77,7 +80,7 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
     >
       {notice}
       {webhook ? (
-        <p>The webhook keeps {!format && !webhook.format && "its secret and "}its position in the outcome feed.</p>
+        <p>The webhook keeps {!isChat && !webhook.format && "its secret and "}its position in the outcome feed.</p>
       ) : (
         <TextField label="Name" required maxLength={56} placeholder="warehouse" {...bind("name")} />
       )}
@@ -104,7 +107,7 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
             />
           ))}
         </div>
-        <p className="muted small">Select none to send {format ? "responses" : "all except deletions"}.</p>
+        <p className="muted small">Select none to send {isChat ? "responses" : "all except deletions"}.</p>
       </fieldset>
       {postsUnfinished && <PartialAfterField {...bind("partialAfter")} />}
       <TextArea label="Campaign or message IDs" hint="One per line. Empty means all." {...bind("ids")} />
