@@ -18,17 +18,15 @@ use super::selection::{Criteria, Subject};
 use super::{deliveries, eligibility};
 use crate::ledger::campaign::Campaign;
 use crate::ledger::model::{Attach, DeviceId, Key, State, Version, WithdrawReason};
+use crate::ledger::targeting::account::{ACCOUNT_ID, describes_account};
 use crate::ledger::targeting::tags::Tags;
 use crate::ledger::user::state::offered_tags::OfferedTags;
 use crate::ledger::user::{Context, Delivery, Device, User};
 
-/// The prefix of the tags and attributes that describe the user's account.
-const ACCOUNT_PREFIX: &str = "account.";
-
 /// Returns whether the stored attribute of this name must be ignored, because the tags describe an account without it.
 pub(crate) fn hides_attribute(tags: Option<&Tags>, name: &str, version: Version) -> bool {
-    let Some(tags) = tags.filter(|_| name.starts_with(ACCOUNT_PREFIX) && version.tags_belong_to_devices()) else { return false };
-    tags.values(name).next().is_none() && tags.pairs().any(|(key, _)| key.starts_with(ACCOUNT_PREFIX))
+    let Some(tags) = tags.filter(|_| describes_account(name) && version.tags_belong_to_devices()) else { return false };
+    tags.values(name).next().is_none() && tags.pairs().any(|(key, _)| describes_account(key))
 }
 
 /// Gives a device that has just been registered the tags of its token, however old that is.
@@ -56,7 +54,7 @@ fn copy_shared_tags(user: &mut User, shared: &Tags) {
 }
 
 /// Records the tags of a device that is about to get the delivery, or that keeps it.
-pub(crate) fn record_offer(user: &mut User, index: usize, id: &DeviceId) {
+pub(crate) fn record_offer(user: &mut User, context: &Context<'_>, index: usize, id: &DeviceId) {
     let delivery = user.buffer.get(index);
     let Some(device) = user.devices.get(id).filter(|device| !device.is_link && delivery.is_of_campaign()) else { return };
     if device.own_tags.is_none() && delivery.offered_tags.is_none() {
@@ -64,7 +62,12 @@ pub(crate) fn record_offer(user: &mut User, index: usize, id: &DeviceId) {
     }
     let tags = user.tags_of(device).cloned().unwrap_or_default();
     let earlier = (delivery.state > State::Queued).then(|| user.shared_tags().cloned().unwrap_or_default());
-    user.buffer.get_mut(index).offered_tags.get_or_insert_with(|| Box::new(OfferedTags::new(earlier))).record(id, tags);
+    let were_tested = follows_tags(&eligibility::subject_of(user, context), delivery, id);
+    if context.keeps_ticks_of(delivery) && user.last_offered_tags(delivery) != user.tags_of(device) {
+        // The new tags may tick an item.
+        user.evaluated_change.invalidate();
+    }
+    user.buffer.get_mut(index).offered_tags.get_or_insert_with(|| Box::new(OfferedTags::new(earlier))).record(id, tags, were_tested);
 }
 
 /// Withdraws the views that an attaching device may not keep with its new tags. One that only has outdated values is
@@ -83,21 +86,29 @@ pub(crate) fn review_screen(user: &mut User, context: &mut Context<'_>, attach: 
             context.send_withdraw(attach.connection, delivery, WithdrawReason::Moved);
             user.buffer.get_mut(index).demote_holder(&attach.device);
         } else {
-            record_offer(user, index, &attach.device);
+            record_offer(user, context, index, &attach.device);
         }
     }
 }
 
-/// Returns whether the device shows a view that its present tags would personalise differently, and that can be
-/// replaced without interrupting the user.
+/// Returns whether the device shows a view that its present tags would personalise differently, and that must be
+/// replaced. Within one account, that is not worth collapsing a checklist, or losing a view that cannot return.
 fn shows_outdated_values(user: &User, context: &Context<'_>, delivery: &Delivery, attach: &Attach) -> bool {
     let is_open = attach.open.iter().any(|key| delivery.is_key(key, &attach.device));
     if !is_open || !follows_tags(&eligibility::subject_of(user, context), delivery, &attach.device) {
         return false;
     }
     let Some(before) = delivery.offered_tags.as_ref().and_then(|offered| offered.of(&attach.device)) else { return false };
+    let present = user.tags_of_id(&attach.device);
     let values = |tags| deliveries::personal_values(user, context, delivery, tags);
-    values(Some(before)) != values(user.tags_of_id(&attach.device))
+    if values(Some(before)) == values(present) {
+        return false;
+    }
+    let is_same_account = before.values(ACCOUNT_ID).eq(present.iter().flat_map(|tags| tags.values(ACCOUNT_ID)));
+    let can_return = !delivery.has_reached_max_offers()
+        && !delivery.is_overdue(context.at)
+        && context.campaigns.may_offer(&delivery.content, delivery.state);
+    !is_same_account || can_return && !context.keeps_ticks_of(delivery)
 }
 
 /// Returns whether the device's tags decide if it may have the delivery. A checklist's ticks are kept in any case, so
@@ -120,7 +131,7 @@ pub(crate) fn excluded_devices(user: &User, subject: &Subject<'_>, delivery: &De
         let agrees = |offered: Option<&Tags>| are_alike_for(campaign, offered, tags, subject.version);
         delivery.is_seen()
             && match &delivery.offered_tags {
-                Some(offered) => offered.iter().any(|offered| agrees(Some(offered))),
+                Some(offered) => offered.tested().any(|offered| agrees(Some(offered))),
                 None => agrees(user.shared_tags()),
             }
     };

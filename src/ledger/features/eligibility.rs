@@ -102,8 +102,9 @@ fn may_be_finished_early(context: &Context<'_>, delivery: &Delivery) -> bool {
 }
 
 fn next_eligibility_change(buffer: &ReplayBuffer, subject: &Subject<'_>, context: &Context<'_>) -> Option<LedgerTime> {
-    let unseen = buffer.iter().filter(|delivery| delivery.depends_on_eligibility());
-    unseen.filter_map(|delivery| subject.next_audience_change(&context.campaigns.of(&delivery.content)?.snapshot.campaign)).min()
+    // A shown delivery still waits for a device whose tags were not among those of its offers.
+    let affected = buffer.iter().filter(|delivery| delivery.depends_on_eligibility() || delivery.offered_tags.is_some());
+    affected.filter_map(|delivery| subject.next_audience_change(&context.campaigns.of(&delivery.content)?.snapshot.campaign)).min()
 }
 
 fn is_targeted(subject: &Subject<'_>, context: &Context<'_>, delivery: &Delivery) -> bool {

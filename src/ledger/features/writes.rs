@@ -20,12 +20,11 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::targeting::Targeting;
 use crate::ledger::model::{LedgerTime, impl_extensible};
 use crate::ledger::targeting::Identity;
+use crate::ledger::targeting::account::{ACCOUNT_ID, describes_account};
 use crate::ledger::targeting::attributes::{AttributePatch, Attributes, Value, is_at_or_below, is_within_limits, json_bytes};
 
 /// How many of a user's newest removals are remembered.
 const REMOVALS_MAX: usize = 64;
-/// The attribute that holds a `group` message's `groupId`.
-const ACCOUNT_ID: &str = "account.id";
 
 /// The type of the message that an [`Identify`] was read from.
 #[derive(Clone, Copy)]
@@ -231,10 +230,6 @@ impl<'a> Editor<'a> {
             WriteTimes { ages, removals: removals.into() },
         )
     }
-}
-
-fn describes_account(name: &str) -> bool {
-    name.starts_with("account.")
 }
 
 /// Returns the names whose removal also removes `name`: `a`, `a.b` and `a.b.c` for `a.b.c`.

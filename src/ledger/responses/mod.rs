@@ -144,6 +144,9 @@ pub enum Cause {
     Server,
     /// The user completed or dismissed the delivery without new data.
     Closing,
+    /// Like `User`, from a device with token tags. If it is the first answer, its attributes replace those of the
+    /// progress before it, which may be from another account.
+    TaggedUser,
 }
 
 impl ResponseRecord {
@@ -171,20 +174,22 @@ impl ResponseRecord {
     #[must_use]
     pub fn after(self, stored: ResponseRecord, cause: Cause) -> ResponseRecord {
         let (at, revision) = match cause {
-            Cause::User => (self.at, self.revision),
+            Cause::User | Cause::TaggedUser => (self.at, self.revision),
             Cause::Server => (stored.at, stored.revision),
             Cause::Closing => (stored.at, self.revision),
         };
-        let attributes = self.fill_in_event_values(&stored).or(stored.attributes);
+        let is_first_answer = stored.data.is_none() && self.data.is_some();
+        let attributes = match cause {
+            Cause::TaggedUser if is_first_answer => self.attributes.clone(),
+            _ if is_first_answer => self.fill_in_event_values(&stored).or(stored.attributes),
+            _ => stored.attributes,
+        };
         ResponseRecord { attributes, started_at: stored.started_at, at, revision, ..self }
     }
 
-    /// Returns the stored attributes with their withheld event values, if it has any and this update is the first answer.
+    /// Returns the stored attributes with their withheld event values taken from this update, if there are any.
     /// Earlier rules never store `null`, so their records do not change.
     fn fill_in_event_values(&self, stored: &ResponseRecord) -> Option<Payload> {
-        if stored.data.is_some() || self.data.is_none() {
-            return None;
-        }
         let mut fields: BTreeMap<String, Option<&RawValue>> = serde_json::from_slice(&stored.attributes.as_ref()?.0).ok()?;
         if fields.values().all(Option::is_some) {
             return None;

@@ -7,6 +7,7 @@
 pub(crate) mod number;
 pub mod attributes;
 pub mod tags;
+pub(crate) mod account;
 pub mod condition;
 pub mod device;
 pub mod trigger;

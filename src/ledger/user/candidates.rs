@@ -80,7 +80,8 @@ impl User {
         let may_move = delivery.is_single_holder() && !delivery.is_overdue(context.at);
         let holder = self.devices.get(&delivery.holders().first().filter(|_| may_move)?.device)?;
         let is_hidden = holder.is_attached() && !holder.is_visible();
-        (is_hidden && DeviceFilter::of_delivery(self, delivery, context).active(&self.devices).is_some()).then_some(holder)
+        // It also gives way to a device in another account. Otherwise it would keep its group and its share of the cap.
+        (is_hidden && DeviceFilter::ignoring_tags(delivery, context).active(&self.devices).is_some()).then_some(holder)
     }
 
     /// Withdraws single-holder deliveries from hidden devices once another device that can show them is visible.

@@ -38,13 +38,17 @@ impl DeviceFilter {
         }
     }
 
-    /// Like [`DeviceFilter::of`], and follows the devices' tags and the delivery's request, which may come from a link.
+    /// Like [`DeviceFilter::ignoring_tags`], and leaves out the devices whose tags keep the delivery from them.
     pub(crate) fn of_delivery(user: &User, delivery: &Delivery, context: &Context<'_>) -> DeviceFilter {
+        DeviceFilter { excluded: hooks::excluded_devices(user, context, delivery), ..DeviceFilter::ignoring_tags(delivery, context) }
+    }
+
+    /// Like [`DeviceFilter::of`], and follows the delivery's request, which may come from the campaign's link.
+    pub(crate) fn ignoring_tags(delivery: &Delivery, context: &Context<'_>) -> DeviceFilter {
         DeviceFilter {
             link: delivery.content.campaign().filter(|_| delivery.is_requested),
             request: delivery.request.clone(),
             is_on_demand: delivery.is_on_demand(),
-            excluded: hooks::excluded_devices(user, context, delivery),
             ..DeviceFilter::of(&delivery.content, context)
         }
     }

@@ -54,7 +54,7 @@ impl User {
     fn offer(&mut self, context: &mut Context<'_>, index: usize, candidate: &Candidate) {
         let is_first = self.buffer.get(index).state == State::Queued;
         self.track_holder(context, index, &candidate.device);
-        hooks::record_offered_tags(self, index, &candidate.device);
+        hooks::record_offered_tags(self, context, index, &candidate.device);
         let delivery = self.buffer.get_mut(index);
         delivery.offer_to(&candidate.device);
         if let Some(source) = delivery.source.as_mut().filter(|_| context.settings.version.protects_survey_answers()) {

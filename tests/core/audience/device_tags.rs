@@ -8,12 +8,12 @@ use engage::ledger::model::effect::{Action, Effect};
 use engage::ledger::model::engagement::{Engagement, Payload, Targets};
 use engage::ledger::model::ids::{DeviceId, EngagementId, GroupName};
 use engage::ledger::model::limits::Settings;
-use engage::ledger::model::reply::RequestReply;
-use engage::ledger::model::time::LedgerTime;
+use engage::ledger::model::reply::{RequestReply, State};
+use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::ledger::model::version::Version;
 use engage::ledger::personalize::fill;
 use engage::ledger::reads::explain::Cause;
-use engage::ledger::responses::StoreChange;
+use engage::ledger::responses::{ResponseRecord, StoreChange};
 use engage::ledger::targeting::tags::Tags;
 use serde_json::{Value, json};
 
@@ -132,7 +132,6 @@ fn other_account_neither_takes_nor_withdraws_a_view() {
             harness.ack("laptop", "nps", 0);
         }
         assert_eq!(connect(&mut harness, "phone", "tiny"), NOTHING);
-        assert_eq!(harness.hide("laptop"), NOTHING);
         assert_eq!(harness.close("laptop"), NOTHING);
         restart(&mut harness);
         assert_eq!(connect(&mut harness, "tablet", "mid"), ["tablet: offer nps #2 step 1/3"]);
@@ -149,6 +148,16 @@ fn waiting_delivery_does_not_block_its_group_on_another_device() {
     let engagement = Engagement { group: group.clone(), priority: 9, ..spec.engagement };
     assert_eq!(put(&mut harness, CampaignSpec { engagement, ..spec }), NOTHING);
     assert_eq!(harness.publish_with_effects(Engagement { group, ..tour("tips", 2) }).1, ["phone: offer tips #1 step 1/2"]);
+}
+
+#[test]
+fn hidden_view_does_not_block_its_group_in_another_account() {
+    let group = Some(GroupName::parse("surveys").unwrap());
+    let spec = for_pro();
+    let mut harness = shown(CampaignSpec { engagement: Engagement { group: group.clone(), ..spec.engagement }, ..spec });
+    connect(&mut harness, "phone", "tiny");
+    assert_eq!(harness.publish_with_effects(Engagement { group, ..tour("tips", 2) }).1, NOTHING);
+    assert_eq!(harness.hide("laptop"), ["laptop: withdraw nps Moved", "phone: offer tips #1 step 1/2"]);
 }
 
 #[test]
@@ -239,6 +248,35 @@ fn view_with_the_values_of_the_former_account_is_replaced() {
 }
 
 #[test]
+fn last_offer_is_replaced_only_in_another_account() {
+    let spec = for_pro();
+    let options = CampaignOptions { personalize: vec!["account.id".to_owned(), "days".to_owned()], ..spec.options };
+    let mut harness = shown(CampaignSpec { options, engagement: Engagement { max_offers: 1, ..spec.engagement }, ..spec });
+    let next_day = Tags::new([("account.id", "big"), ("account.plan", "pro"), ("days", "2")]).unwrap();
+    assert_eq!(harness.attach_with(Attach { tags: next_day, ..renewal(&harness, "laptop", "big", &[("nps", 0)]) }).1, NOTHING);
+    assert_eq!(renew(&mut harness, "laptop", "mid", &[("nps", 0)])[0], "laptop: withdraw nps Moved");
+}
+
+#[test]
+fn first_answer_replaces_the_tags_of_earlier_progress() {
+    let mut harness = shown(nps());
+    harness.ack_with("laptop", harness.build_ack("nps", 1, None));
+    renew(&mut harness, "laptop", "tiny", &[("nps", 1)]);
+    harness.ack_with("laptop", harness.build_ack("nps", 2, ANSWER));
+    renew(&mut harness, "laptop", "mid", &[("nps", 2)]);
+    harness.ack_with("laptop", harness.build_ack("nps", 3, Some(r#"{"nps":3}"#)));
+    let progress = ResponseRecord {
+        attributes: Some(Payload(r#"{"account.id":"big"}"#.into())),
+        ..ResponseRecord::new(State::InProgress, LedgerTime(0))
+    };
+    let stored = harness.response_changes.iter().fold(progress, |stored, change| match change {
+        StoreChange::Put(response, cause) => response.record.clone().after(stored, *cause),
+        _ => stored,
+    });
+    assert_eq!(stored.attributes, Some(Payload(r#"{"account.id":"tiny","account.plan":"free"}"#.into())));
+}
+
+#[test]
 fn response_has_the_tags_of_the_answering_device() {
     type Answer = fn(&mut Harness);
     let ways: [Answer; 3] = [
@@ -312,6 +350,18 @@ fn request_tests_the_tags_of_its_own_device() {
     assert_eq!(harness.request("phone", "nps").0, RequestReply::Unavailable);
     assert_eq!(harness.request("laptop", "nps").0, RequestReply::Offered);
     assert_eq!(renew(&mut harness, "laptop", "tiny", &[("nps", 0)]), NOTHING, "a requested view stays");
+}
+
+#[test]
+fn request_does_not_admit_its_account_to_later_offers() {
+    let spec = for_pro();
+    let options = CampaignOptions { on_request: Some(OnRequest::Repeat), ..spec.options };
+    let mut harness = shown(CampaignSpec { options, engagement: Engagement { snooze: Some(Millis(1_000)), ..spec.engagement }, ..spec });
+    assert_eq!(renew(&mut harness, "laptop", "tiny", &[("nps", 0)]), ["laptop: withdraw nps Moved"]);
+    assert_eq!(harness.request("laptop", "nps").0, RequestReply::Offered);
+    harness.dismiss("laptop", "nps");
+    assert_eq!(harness.advance(2_000), NOTHING);
+    assert_eq!(renew(&mut harness, "laptop", "big", &[]), ["laptop: offer nps #3 step 1/3"]);
 }
 
 #[test]

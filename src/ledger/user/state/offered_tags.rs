@@ -16,8 +16,17 @@ const OVERHEAD_BYTES: u64 = 48;
 pub(crate) struct OfferedTags {
     /// The tags of all offers before this struct existed. They apply to a device without an entry.
     earlier: Option<Tags>,
-    /// A hash of each device with its tags, oldest first.
-    by_device: Vec<(u32, Tags)>,
+    /// Oldest first.
+    by_device: Vec<DeviceOffer>,
+}
+
+/// The tags with which one device last had the delivery.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct DeviceOffer {
+    device_hash: u32,
+    tags: Tags,
+    /// `false` if the device had it whatever its tags, as after a request.
+    were_tested: bool,
 }
 
 impl OfferedTags {
@@ -26,27 +35,32 @@ impl OfferedTags {
     }
 
     /// Records that the device has the delivery with these tags.
-    pub(crate) fn record(&mut self, device: &DeviceId, tags: Tags) {
-        let hash = holder_hash(device);
-        self.by_device.retain(|(known, _)| *known != hash);
+    pub(crate) fn record(&mut self, device: &DeviceId, tags: Tags, were_tested: bool) {
+        let device_hash = holder_hash(device);
+        self.by_device.retain(|offer| offer.device_hash != device_hash);
         if self.by_device.len() == DEVICES_MAX {
             self.by_device.remove(0);
             // The forgotten device must not be mistaken for one of the earlier ones.
             self.earlier = None;
         }
         self.by_device.reserve_exact(1);
-        self.by_device.push((hash, tags));
+        self.by_device.push(DeviceOffer { device_hash, tags, were_tested });
     }
 
     /// Returns the tags with which the device last had the delivery.
     pub(crate) fn of(&self, device: &DeviceId) -> Option<&Tags> {
         let hash = holder_hash(device);
-        self.by_device.iter().find(|(known, _)| *known == hash).map(|(_, tags)| tags).or(self.earlier.as_ref())
+        self.by_device.iter().find(|offer| offer.device_hash == hash).map(|offer| &offer.tags).or(self.earlier.as_ref())
     }
 
     /// Returns all tags, oldest first.
     pub(crate) fn iter(&self) -> impl DoubleEndedIterator<Item = &Tags> {
-        self.earlier.iter().chain(self.by_device.iter().map(|(_, tags)| tags))
+        self.earlier.iter().chain(self.by_device.iter().map(|offer| &offer.tags))
+    }
+
+    /// Returns the tags that have passed the campaign's audience.
+    pub(crate) fn tested(&self) -> impl Iterator<Item = &Tags> {
+        self.earlier.iter().chain(self.by_device.iter().filter(|offer| offer.were_tested).map(|offer| &offer.tags))
     }
 
     /// Returns the approximate memory use.
