@@ -1,4 +1,19 @@
 //! Applies commands to the cluster metadata. Pure and deterministic.
+//!
+//! The commands move each member through its life cycle:
+//!
+//! | Command | From | To |
+//! |---|---|---|
+//! | `Found` | No cluster | `Ready` |
+//! | `AddNode` | No entry | `Joining` |
+//! | `Announce` | `Joining`, or `Draining` after a restart | `Ready` |
+//! | `Drain` | `Joining` or `Ready` | `Draining` |
+//! | `Remove` | `Draining`, or `Ready` and unreachable | `Leaving` |
+//! | `Remove` | `Joining` | `Removed` |
+//! | `Gone` | `Leaving` | `Removed` |
+//!
+//! A removal takes two commands, because the balancer must move the node's replicas between them. `AddNode` also starts
+//! the removal of an unreachable member whose name the new node takes.
 
 use super::command::{Command, Introduction, MetaRejection, Reach, Reply};
 use super::{Member, MemberStatus, MetaState, NODES_MAX, NodeProfile, Settings, TOMBSTONES_MAX};
@@ -8,13 +23,13 @@ impl MetaState {
     /// Applies a command. Every command is idempotent.
     pub fn apply(&mut self, command: Command) -> Reply {
         let done = match command {
-            Command::Found { node, introduction, settings } => self.found(node, introduction, settings),
+            Command::Found { node, introduction, settings } => self.bootstrap(node, introduction, settings),
             Command::AddNode { introduction, settings, replaces } => self.add(introduction, &settings, replaces),
             Command::Announce { node, introduction, settings } => self.announce(node, introduction, settings),
             Command::SetProfile { node, profile } => self.set_profile(node, profile),
             Command::Drain { node } => self.drain(node),
-            Command::Remove { node, reach } => self.remove(node, reach),
-            Command::Gone { node } => self.gone(node),
+            Command::Remove { node, reach } => self.start_removal(node, reach),
+            Command::Gone { node } => self.finish_removal(node),
             Command::SetPlacement { nodes_revision, .. } if nodes_revision != self.nodes_revision => Err(MetaRejection::Stale),
             Command::SetPlacement { nodes_revision, placement, meta_voters } => {
                 self.placement = placement;
@@ -26,7 +41,8 @@ impl MetaState {
         done.unwrap_or_else(Reply::Refused)
     }
 
-    fn found(&mut self, node: NodeId, introduction: Introduction, settings: Settings) -> Result<Reply, MetaRejection> {
+    /// Creates the cluster with `node` as its only member. Has no effect if the cluster exists.
+    fn bootstrap(&mut self, node: NodeId, introduction: Introduction, settings: Settings) -> Result<Reply, MetaRejection> {
         if self.settings.is_some() {
             return Ok(Reply::Done);
         }
@@ -38,6 +54,7 @@ impl MetaState {
         Ok(Reply::Done)
     }
 
+    /// Issues an ID to a new node, whose settings must all match the cluster's. A retry gets the same ID.
     fn add(&mut self, introduction: Introduction, settings: &Settings, replaces: Option<NodeId>) -> Result<Reply, MetaRejection> {
         let agreed = self.settings.as_ref().ok_or(MetaRejection::NotFounded)?;
         if let Some((node, known)) = self.nodes.iter().find(|(_, member)| member.uuid == introduction.uuid) {
@@ -67,7 +84,7 @@ impl MetaState {
         }
         // A node that never started holds no replicas, so it is removed immediately.
         match old.standing {
-            MemberStatus::Joining => self.mark_removed(node),
+            MemberStatus::Joining => self.turn_into_tombstone(node),
             MemberStatus::Ready | MemberStatus::Draining | MemberStatus::Leaving | MemberStatus::Removed => {
                 self.set_standing(node, MemberStatus::Leaving)
             }
@@ -75,22 +92,29 @@ impl MetaState {
         Ok(())
     }
 
+    /// Records that a member has started, with its current name, addresses and settings.
+    ///
+    /// The member's settings replace the cluster's, because operators change a setting by restarting the nodes one at a
+    /// time. The first node to restart necessarily differs from the cluster. Only a setting that is fixed at bootstrap
+    /// must still match.
     fn announce(&mut self, node: NodeId, introduction: Introduction, settings: Settings) -> Result<Reply, MetaRejection> {
         let agreed = self.settings.as_ref().ok_or(MetaRejection::NotFounded)?;
         if self.is_removed(node) {
             return Err(MetaRejection::Removed);
         }
-        if let Some(difference) = agreed.fixed_difference(&settings) {
-            return Err(difference.into());
+        if let Some(forbidden_change) = agreed.fixed_difference(&settings) {
+            return Err(forbidden_change.into());
         }
-        let changed = agreed.difference(&settings);
-        let is_taken =
+        let allowed_change = agreed.difference(&settings);
+        let is_name_taken =
             self.members().any(|(id, other)| id != node && other.name == introduction.name && other.standing != MemberStatus::Leaving);
         let known = self.nodes.get(&node).ok_or(MetaRejection::Unknown { node })?;
+        // Another UUID means another data directory, so the caller is not the member that has this ID. Like a removed
+        // node, it must not run under the ID.
         if known.uuid != introduction.uuid {
             return Err(MetaRejection::Removed);
         }
-        if is_taken && known.name != introduction.name {
+        if is_name_taken && known.name != introduction.name {
             return Err(MetaRejection::NameTaken { name: introduction.name });
         }
         let standing = match known.standing {
@@ -100,19 +124,23 @@ impl MetaState {
             other => other,
         };
         let announced = member(introduction, standing);
-        if *known != announced || changed.is_some() {
+        if *known != announced || allowed_change.is_some() {
             self.nodes.insert(node, announced);
             self.settings = Some(settings);
             self.nodes_revision += 1;
         }
-        Ok(Reply::Announced { changed })
+        Ok(Reply::Announced { changed: allowed_change })
     }
 
+    /// Records a member's zone, and while the member is joining, also whether it is an edge node.
     fn set_profile(&mut self, node: NodeId, mut profile: NodeProfile) -> Result<Reply, MetaRejection> {
         if self.is_removed(node) {
             return Err(MetaRejection::Removed);
         }
-        if self.name_and_standing(node)?.1 != MemberStatus::Joining {
+        let (_, standing) = self.name_and_standing(node)?;
+        // The role decides whether the node gets replicas, and is fixed once it has joined. A node that was restarted
+        // with another role can still change its zone.
+        if standing != MemberStatus::Joining {
             profile.is_edge = self.profile(node).is_edge;
         }
         if profile != *self.profile(node) {
@@ -123,6 +151,7 @@ impl MetaState {
         Ok(Reply::Done)
     }
 
+    /// Marks a member as draining, so that it leads no shard. Another member must be able to lead instead.
     fn drain(&mut self, node: NodeId) -> Result<Reply, MetaRejection> {
         let (name, standing) = self.name_and_standing(node)?;
         match standing {
@@ -135,12 +164,14 @@ impl MetaState {
         }
     }
 
-    fn remove(&mut self, node: NodeId, reach: Reach) -> Result<Reply, MetaRejection> {
+    /// Marks a member as leaving, so that its replicas move to other nodes. A reachable member must be drained first. A
+    /// joining member holds no replicas, so it is removed immediately.
+    fn start_removal(&mut self, node: NodeId, reach: Reach) -> Result<Reply, MetaRejection> {
         let (name, standing) = self.name_and_standing(node)?;
         match standing {
             MemberStatus::Leaving | MemberStatus::Removed => return Ok(Reply::Done),
             MemberStatus::Joining => {
-                self.mark_removed(node);
+                self.turn_into_tombstone(node);
                 return Ok(Reply::Done);
             }
             MemberStatus::Ready | MemberStatus::Draining if !self.may_lead_without(node) => return Err(MetaRejection::LastNode { name }),
@@ -151,14 +182,17 @@ impl MetaState {
         Ok(Reply::Done)
     }
 
-    fn gone(&mut self, node: NodeId) -> Result<Reply, MetaRejection> {
+    /// Removes a leaving member that is no longer in the placement. The balancer proposes this once the member's
+    /// replicas have moved.
+    fn finish_removal(&mut self, node: NodeId) -> Result<Reply, MetaRejection> {
         match self.standing(node) {
             Some(MemberStatus::Leaving) if self.is_placed(node) => Err(MetaRejection::Stale),
             Some(MemberStatus::Leaving) => {
-                self.mark_removed(node);
+                self.turn_into_tombstone(node);
                 Ok(Reply::Done)
             }
             Some(MemberStatus::Removed) => Ok(Reply::Done),
+            // Its tombstone was evicted.
             None if self.is_removed(node) => Ok(Reply::Done),
             Some(_) | None => Err(MetaRejection::Unknown { node }),
         }
@@ -174,6 +208,7 @@ impl MetaState {
         self.named(name).is_some_and(|(node, member)| member.standing == MemberStatus::Ready && !self.may_lead_without(node))
     }
 
+    /// Returns whether another storage node is ready, and so can take over the leaderships of `node`.
     fn may_lead_without(&self, node: NodeId) -> bool {
         self.storage_nodes().any(|(id, member)| id != node && member.standing == MemberStatus::Ready)
     }
@@ -186,8 +221,9 @@ impl MetaState {
         }
     }
 
-    /// Turns a member into a tombstone, evicting the oldest tombstone if there are too many.
-    fn mark_removed(&mut self, node: NodeId) {
+    /// Sets a member to `Removed`, which is the last step of every removal. Evicts the oldest tombstone if there are
+    /// too many.
+    fn turn_into_tombstone(&mut self, node: NodeId) {
         let member = self.nodes.get_mut(&node).expect("the caller has looked it up");
         member.standing = MemberStatus::Removed;
         member.http.clear();
