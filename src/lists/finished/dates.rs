@@ -1,4 +1,7 @@
 //! Reads when each user of a list finished a campaign.
+//!
+//! If the list is ambiguous, a function returns a [`Question`] as the error [`ListError::Unclear`]. The list is then
+//! read again with the user's answer, which arrives here as `choice` or `order`.
 
 use std::collections::HashMap;
 
@@ -19,8 +22,14 @@ enum DateFormat {
     AlwaysMonthFirst,
 }
 
-/// Returns the chosen column, or else the only column of dates if its header names the finish date. Asks if there are
-/// other dates.
+/// Returns the column of finish dates, or `None` if the list has no dates or the user chose none.
+///
+/// Without a `choice`, a column is accepted only if it is the only one with dates, and either:
+///
+/// - its header names the finish date, or
+/// - it is the second column of a list that has no header and starts on line 1.
+///
+/// Any other dates, including damaged ones, result in a question.
 pub(super) fn find_column<'a>(
     table: &Table,
     columns: &'a [Column<'a>],
@@ -35,8 +44,8 @@ pub(super) fn find_column<'a>(
         None => {}
     }
     let candidates: Vec<&Column<'_>> = columns.iter().filter(|column| column.has_dates(now_ms)).collect();
-    // A skipped first line may be a header that names another date.
-    let starts_with_user = table.rows.first().is_some_and(|row| row.line == 1);
+    // If the users start further down, a skipped line may be a header that gives the dates another meaning.
+    let first_user_is_on_line_1 = table.rows.first().is_some_and(|row| row.line == 1);
     let damaged = columns.iter().find_map(|column| Some((column, column.damaged_date()?)));
     let found = match (candidates.as_slice(), damaged) {
         ([], None) => None,
@@ -48,7 +57,8 @@ pub(super) fn find_column<'a>(
             );
             return Err(column_question(&text, []).into());
         }
-        ([column], _) if column.names_finish_date() || (column.is_unnamed_second() && starts_with_user) => Some(*column),
+        ([column], _) if column.names_finish_date() => Some(*column),
+        ([column], _) if column.is_unnamed_second() && first_user_is_on_line_1 => Some(*column),
         _ => return Err(column_question("cannot tell which column holds the finish dates", candidates).into()),
     };
     let answer = found.map_or_else(|| NO_DATES.to_owned(), |column| column.to_choice().value);
@@ -101,6 +111,7 @@ pub(super) fn read_column(
     Ok((user_rows, rejected))
 }
 
+/// Returns how to read the column's dates. `order` is the user's answer, if there is one.
 fn find_format(column: &Column<'_>, order: Option<DateOrder>) -> Result<DateFormat, ListError> {
     if let Some(cell) = find_month_first_with_points(&column.cells) {
         return match order {
@@ -116,7 +127,8 @@ fn find_format(column: &Column<'_>, order: Option<DateOrder>) -> Result<DateForm
                  spreadsheet may have changed its slashes to points",
                 quoted(cell)
             ))),
-            // The order then only applies to the dates with points.
+            // The answer is only about the dates with points, which `AsWritten` always reads with the day first. Its
+            // argument is for the dates with slashes or dashes, and those have proved that they start with the month.
             Some(DateOrder::DayFirst) => Ok(DateFormat::AsWritten(DateOrder::MonthFirst)),
             Some(DateOrder::MonthFirst) => Ok(DateFormat::AlwaysMonthFirst),
         };
