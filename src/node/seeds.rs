@@ -109,7 +109,7 @@ impl Seeds {
             name: self.joiner.name.clone(),
         };
         let listen_error = |error| NodeError::ClusterListen { address: self.joiner.listening.expect("the listen address is set"), error };
-        starting.answer(listener, runtime).map_err(listen_error)
+        starting.start_listener(listener, runtime).map_err(listen_error)
     }
 
     /// Checks that all hosts belong to one cluster, which must be this node's cluster if it has data. Two clusters that

@@ -11,7 +11,7 @@ use tokio::task::{JoinHandle, JoinSet};
 use super::config::{LinkSecret, LinkTuning};
 use super::connection::Connection;
 use super::handshake::{Me, RejectedDialer};
-use super::hello::{Hello, HelloExtension, Identity, Role};
+use super::hello::{Hello, HelloExtension, HistoryCheck, Identity, Role};
 use super::joiner_frame::read;
 use super::rejection::LinkRejection;
 use super::socket::tune;
@@ -20,6 +20,9 @@ use super::unformed::serve_connections;
 use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::EdgeId;
 use crate::runtime::Runtime;
+
+/// The run that this listener reports. Only joiners are admitted, and they ignore the run.
+const UNUSED_RUN: EdgeId = EdgeId(0);
 
 /// A member whose links are not listening yet.
 pub(crate) struct Starting {
@@ -49,11 +52,12 @@ impl StartupListener {
 }
 
 impl Starting {
-    /// Starts accepting on a clone of `listener`. The links may start listening on it concurrently.
+    /// Spawns a task that accepts connections on a clone of `listener`. The links may start listening on it
+    /// concurrently.
     ///
     /// # Errors
     /// The listener can't be used.
-    pub fn answer(self, listener: &std::net::TcpListener, runtime: &Runtime) -> io::Result<StartupListener> {
+    pub fn start_listener(self, listener: &std::net::TcpListener, runtime: &Runtime) -> io::Result<StartupListener> {
         let listener = listener.try_clone()?;
         listener.set_nonblocking(true)?;
         let _runtime = runtime.consensus.enter();
@@ -80,14 +84,19 @@ impl Starting {
         tune(&stream, &LinkTuning::default());
         let connection = Connection::incoming(stream, self.tls.as_ref()).await.ok()?;
         let Starting { cluster_id, node, uuid, name, .. } = self;
-        let identity = Identity { cluster_id, node: *node, uuid, run: EdgeId(0), name, extension: HelloExtension::default() };
-        // A member retries and then reaches the links.
-        let check_dialer = |hello: &Hello<'_>, _| match hello.role {
-            Role::Joiner => Ok(None),
-            Role::Member | Role::Knock => Err(RejectedDialer::from(LinkRejection::Busy)),
-        };
+        let identity = Identity { cluster_id, node: *node, uuid, run: UNUSED_RUN, name, extension: HelloExtension::default() };
         let mut stream = connection.accept(&Me { identity, secret: &self.secret }, check_dialer).await.ok()?.stream;
         // Closing with an unread request would discard the handshake data already sent.
         read(&mut stream).await.ok().map(drop)
+    }
+}
+
+/// Admits only joiners. `Ok` holds the history check to send to the dialer, and a joiner never gets one.
+fn check_dialer(hello: &Hello<'_>, _protocol_version: u16) -> Result<Option<HistoryCheck>, RejectedDialer> {
+    match hello.role {
+        Role::Joiner => Ok(None),
+        // Both are members that want a link: one dials, and the other asks to be dialed. They retry, and reach the
+        // links once those listen.
+        Role::Member | Role::Knock => Err(RejectedDialer::from(LinkRejection::Busy)),
     }
 }

@@ -92,12 +92,12 @@ async fn starting_member_identifies_itself_but_serves_nothing() {
     let address = listener.local_addr().unwrap().to_string();
     let (secret, [cluster_id, uuid, name]) = (LinkSecret::new(SECRET), ["c", "uuid-1", "n1"].map(str::to_owned));
     let starting = Starting { secret, tls: None, cluster_id, node: NodeId(1), uuid, name };
-    let answering = starting.answer(&listener, &Runtime::current()).unwrap();
+    let startup_listener = starting.start_listener(&listener, &Runtime::current()).unwrap();
     let seen = probe_address(&address, &joiner(SECRET)).await.unwrap().remove(0).seen;
     assert!(matches!(&seen, ProbeResult::Starting(host) if host.cluster_id == "c" && host.address == address), "{seen:?}");
     assert_eq!(members_at(&address, &joiner(SECRET)).await, []);
     assert!(matches!(send_join_request(&address, &joiner(SECRET), Bytes::new()).await, Err(error) if !error.is_final()));
-    answering.end().await;
+    startup_listener.end().await;
     drop(listener);
     std::net::TcpListener::bind(&address).expect("the port is free");
 }
