@@ -1,5 +1,10 @@
-//! A simulated user with one device. It publishes on schedule, acks every offer, resends unconfirmed acks after a
-//! reconnect, and counts repeated offers.
+//! A simulated user with one device, which runs exchanges and receives the benchmark's campaigns.
+//!
+//! An *exchange* is one publish → offer → ack → confirm. The user publishes to itself on schedule, acks the offer,
+//! resends unconfirmed acks after a reconnect, and counts repeated offers. Each user numbers its exchanges from 0, and
+//! that number is part of the engagement's ID.
+//!
+//! A campaign has reached the user at its offer or, if it is the one that users ack, at its confirm.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,22 +30,24 @@ pub(crate) const HELLO_TIMEOUT: Duration = Duration::from_secs(20);
 pub(crate) const EXCHANGES_MAX: usize = 16;
 
 pub(crate) struct SimulatedUser {
+    /// The user's position among all simulated users, which decides the node that it connects to.
     pub(crate) number: usize,
     pub(crate) name: String,
     pub(crate) context: Rc<WorkerContext>,
     /// The intended start time of each exchange in flight. Shared with the publishing tasks.
     begun: Rc<RefCell<BTreeMap<u64, Instant>>>,
-    next_number: u64,
+    next_exchange: u64,
     /// The window of each exchange that has been offered but not confirmed.
     held: BTreeMap<u64, String>,
     /// Exchanges that have been confirmed.
     confirmed: BTreeSet<u64>,
-    has_campaign: bool,
+    /// Whether the user has been counted as reached by a campaign.
+    is_reached: bool,
 }
 
 /// An action to take after reading a frame.
 enum Action {
-    Ack { number: u64, window: String },
+    Ack { exchange: u64, window: String },
     Confirmed(u64),
     AckCampaign { window: String },
     ReachedByCampaign,
@@ -54,21 +61,25 @@ impl SimulatedUser {
             name,
             context,
             begun: Rc::default(),
-            next_number: 0,
+            next_exchange: 0,
             held: BTreeMap::new(),
             confirmed: BTreeSet::new(),
-            has_campaign: false,
+            is_reached: false,
         }
     }
 
     /// Connects, sends a hello and waits for `caught_up`.
     pub(crate) async fn connect(&mut self) -> io::Result<Socket> {
-        let node_index = self.context.address_of(self.number);
+        let node_address = self.context.address_of(self.number);
+        // The socket needs this count to change its source address before the ports run out.
+        let earlier_users_on_node = self.context.rank_of(self.number);
         let attempt = async {
-            let mut socket = Socket::open(node_index, self.context.rank_of(self.number)).await?;
-            let keys: Vec<(String, String)> = self.held.iter().map(|(number, window)| (body::id(*number), window.clone())).collect();
+            let mut socket = Socket::open(node_address, earlier_users_on_node).await?;
+            let open_deliveries: Vec<(String, String)> =
+                self.held.iter().map(|(exchange, window)| (body::id(*exchange), window.clone())).collect();
             // Every held delivery has been acked, but the ack may have been lost.
-            socket.send(&body::hello(&self.context.token(&self.name), &keys, &keys)).await?;
+            let unconfirmed_acks = &open_deliveries;
+            socket.send(&body::hello(&self.context.token(&self.name), unconfirmed_acks, &open_deliveries)).await?;
             let mut is_caught_up = false;
             while !is_caught_up {
                 is_caught_up = self.receive(&mut socket).await?;
@@ -128,16 +139,16 @@ impl SimulatedUser {
             self.context.shared.skipped_count.fetch_add(1, Ordering::Relaxed);
             return;
         }
-        let number = self.next_number;
-        self.next_number += 1;
-        self.begun.borrow_mut().insert(number, intended);
+        let exchange = self.next_exchange;
+        self.next_exchange += 1;
+        self.begun.borrow_mut().insert(exchange, intended);
         self.context.shared.in_flight_count.fetch_add(1, Ordering::Relaxed);
         let (context, name, begun) = (Rc::clone(&self.context), self.name.clone(), Rc::clone(&self.begun));
-        let node_index = self.number + usize::try_from(number).unwrap_or(0);
+        let node_index = self.number + usize::try_from(exchange).unwrap_or(0);
         tokio::task::spawn_local(async move {
-            if !context.publish(node_index, &name, number, intended).await {
+            if !context.publish(node_index, &name, exchange, intended).await {
                 // The publish failed. If its offer arrives anyway, it is acked but not counted.
-                if begun.borrow_mut().remove(&number).is_some() {
+                if begun.borrow_mut().remove(&exchange).is_some() {
                     context.shared.in_flight_count.fetch_sub(1, Ordering::Relaxed);
                 }
             }
@@ -155,21 +166,24 @@ impl SimulatedUser {
             .read(|text| {
                 server_message::each(text, |message| match message {
                     Some(message) if message.kind == "caught_up" => is_caught_up = true,
-                    Some(message) => actions.extend(action_for(&message, held, confirmed, context)),
+                    Some(message) => {
+                        count_repeat_or_error(&message, held, confirmed, context);
+                        actions.extend(action_for(&message));
+                    }
                     None => context.tally.borrow_mut().error("a message that can't be read"),
                 });
             })
             .await?;
-        for what in actions {
-            self.perform(what, socket).await?;
+        for action in actions {
+            self.perform(action, socket).await?;
         }
         Ok(is_caught_up)
     }
 
-    async fn perform(&mut self, what: Action, socket: &Socket) -> io::Result<()> {
-        match what {
-            Action::Ack { number, window } => {
-                if let Some(intended) = self.begun.borrow().get(&number) {
+    async fn perform(&mut self, action: Action, socket: &Socket) -> io::Result<()> {
+        match action {
+            Action::Ack { exchange, window } => {
+                if let Some(intended) = self.begun.borrow().get(&exchange) {
                     self.context.record_latency(*intended, |tally| &mut tally.offered);
                     match self.context.shared.on_slow_disk.get().map(|users| users[self.number]) {
                         Some(true) => self.context.record_latency(*intended, |tally| &mut tally.offered_on_slow_disk),
@@ -177,14 +191,14 @@ impl SimulatedUser {
                         None => {}
                     }
                 }
-                let ack = body::ack(&body::id(number), &window);
-                self.held.insert(number, window);
+                let ack = body::ack(&body::id(exchange), &window);
+                self.held.insert(exchange, window);
                 socket.send(&ack).await
             }
-            Action::Confirmed(number) => {
-                self.held.remove(&number);
-                self.confirmed.insert(number);
-                let intended = self.begun.borrow_mut().remove(&number);
+            Action::Confirmed(exchange) => {
+                self.held.remove(&exchange);
+                self.confirmed.insert(exchange);
+                let intended = self.begun.borrow_mut().remove(&exchange);
                 if let Some(intended) = intended {
                     self.context.confirmed(self.number, intended);
                     if self.context.is_closed_loop() && self.context.is_running() {
@@ -195,7 +209,7 @@ impl SimulatedUser {
             }
             Action::AckCampaign { window } => socket.send(&body::ack(campaign::ACKED_ID, &window)).await,
             Action::ReachedByCampaign => {
-                if !std::mem::replace(&mut self.has_campaign, true) {
+                if !std::mem::replace(&mut self.is_reached, true) {
                     self.context.reached();
                 }
                 Ok(())
@@ -205,31 +219,37 @@ impl SimulatedUser {
     }
 }
 
+/// Returns the number of the exchange that a message is about. `None` for a campaign.
+fn exchange_of(message: &ServerMessage<'_>) -> Option<u64> {
+    message.id.as_deref().and_then(body::number)
+}
+
+/// Counts the message in the tally if it is a repeated offer or an error.
+fn count_repeat_or_error(message: &ServerMessage<'_>, held: &BTreeMap<u64, String>, confirmed: &BTreeSet<u64>, context: &WorkerContext) {
+    match message.kind.as_ref() {
+        "offer" => {
+            let Some(exchange) = exchange_of(message) else { return };
+            let mut tally = context.tally.borrow_mut();
+            tally.again_after_confirm += u64::from(confirmed.contains(&exchange));
+            tally.again_before_confirm += u64::from(held.contains_key(&exchange));
+        }
+        "error" => {
+            context.tally.borrow_mut().error(format!("error {}", message.code.as_deref().unwrap_or("without a code")));
+        }
+        _ => {}
+    }
+}
+
 /// Returns the action that a message requires.
-fn action_for(
-    message: &ServerMessage<'_>,
-    held: &BTreeMap<u64, String>,
-    confirmed: &BTreeSet<u64>,
-    context: &WorkerContext,
-) -> Option<Action> {
-    let number = message.id.as_deref().and_then(body::number);
+fn action_for(message: &ServerMessage<'_>) -> Option<Action> {
     match message.kind.as_ref() {
         "offer" if message.id.as_deref() == Some(campaign::ID) => Some(Action::ReachedByCampaign),
         "offer" if message.id.as_deref() == Some(campaign::ACKED_ID) => Some(Action::AckCampaign { window: message.window().to_owned() }),
         "confirm" if message.id.as_deref() == Some(campaign::ACKED_ID) => Some(Action::ReachedByCampaign),
-        "offer" => {
-            let number = number?;
-            let mut tally = context.tally.borrow_mut();
-            tally.again_after_confirm += u64::from(confirmed.contains(&number));
-            tally.again_before_confirm += u64::from(held.contains_key(&number));
-            Some(Action::Ack { number, window: message.window().to_owned() })
-        }
-        "confirm" => number.map(Action::Confirmed),
-        "error" => {
-            context.tally.borrow_mut().error(format!("error {}", message.code.as_deref().unwrap_or("without a code")));
-            // The ack is sent again in the next hello.
-            message.retry.then_some(Action::Leave)
-        }
+        "offer" => exchange_of(message).map(|exchange| Action::Ack { exchange, window: message.window().to_owned() }),
+        "confirm" => exchange_of(message).map(Action::Confirmed),
+        // The ack is sent again in the next hello.
+        "error" => message.retry.then_some(Action::Leave),
         "bye" => Some(Action::Leave),
         _ => None,
     }
