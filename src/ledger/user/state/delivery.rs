@@ -1,4 +1,14 @@
 //! An unsettled delivery with its state, progress and holders.
+//!
+//! Terms:
+//!
+//! - A *request* is a user's wish to open a campaign. It is *in force* until it lapses or the user snoozes.
+//! - A delivery is *exempt* from eligibility checks, its group, the cap and `max_offers` while a request is in force,
+//!   or if only a request or a link opened it. See [`Delivery::is_exempt`].
+//! - A *grant* is the server's permission for a holder to show a delivery that it has deferred.
+//! - The *carry* (`window.carry`) is the time after settling during which a record still blocks redelivery, although
+//!   its window has closed. It also limits how long an overdue delivery stays on screen.
+//! - A *spread* is a device-scoped engagement. Each device gets its own delivery of it.
 
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
@@ -72,9 +82,11 @@ pub(crate) struct Delivery {
     /// The campaign's variant. It fits in the struct's padding.
     #[serde(default)]
     pub arm: Option<Arm>,
-    /// Whether a request is in force. A snooze ends it. It fits in the struct's padding.
+    /// Whether the user has requested the delivery, and has neither snoozed it nor let the request lapse. It fits in
+    /// the struct's padding.
     #[serde(default)]
     pub is_requested: bool,
+    /// Whether the user would have the delivery without asking for it. Unlike `is_requested`, this outlasts a request.
     #[serde(default)]
     pub origin: Origin,
     /// Set together with `is_requested`, from rule version 10.
@@ -158,6 +170,10 @@ pub(crate) enum Deferral {
 }
 
 impl Delivery {
+    // A delivery is stored with as few fields as possible, so that older rule versions can decode it. `fits_N_fields`
+    // returns whether all fields after the first N have their defaults. Each function checks the next few fields, and
+    // leaves the rest to one with a higher N. See `model::extensible`.
+
     fn fits_12_fields(&self) -> bool {
         !self.was_snoozed && self.advanced_by == 0 && self.fits_14_fields()
     }
@@ -172,6 +188,7 @@ impl Delivery {
     }
 
     fn fits_20_fields(&self) -> bool {
+        // `is_exempt` covers `is_requested` and `origin`. `request` is set only together with `is_requested`.
         !self.is_exempt() && self.fits_23_fields()
     }
 
@@ -362,15 +379,20 @@ impl Delivery {
         }
     }
 
-    /// Recomputes `unseen_at` after an edit. `before` is the previous `unseen_after`.
-    pub(crate) fn reschedule_unseen(&mut self, before: Option<Millis>, at: LedgerTime) {
-        self.unseen_at = match (before, self.content.unseen_after()) {
-            (before, now) if before == now => self.unseen_at,
+    /// Recomputes `unseen_at` after an edit. `old_span` is the previous `unseen_after`.
+    pub(crate) fn reschedule_unseen(&mut self, old_span: Option<Millis>, at: LedgerTime) {
+        self.unseen_at = match (old_span, self.content.unseen_after()) {
+            (old_span, new_span) if old_span == new_span => self.unseen_at,
+            // The edit removed `unseen_after`, which stops the timer.
             (_, None) => LedgerTime(0),
-            (None, Some(span)) if !self.is_seen() => at.max(self.waits_until).plus(span),
-            (Some(before), Some(span)) if self.unseen_at > LedgerTime(0) && self.unseen_at < NEVER => {
-                self.unseen_at.before(before).plus(span)
+            // The edit added it. The timer starts now, or when the delivery may next be offered.
+            (None, Some(new_span)) if !self.is_seen() => at.max(self.waits_until).plus(new_span),
+            // The edit changed it while the timer runs. The timer keeps its start.
+            (Some(old_span), Some(new_span)) if self.unseen_at > LedgerTime(0) && self.unseen_at < NEVER => {
+                self.unseen_at.before(old_span).plus(new_span)
             }
+            // The delivery was seen, or the timer has ended (0), or it is suspended while the group holds the delivery
+            // back (`NEVER`).
             _ => self.unseen_at,
         };
     }
@@ -421,7 +443,8 @@ impl Delivery {
         delivery
     }
 
-    /// Removes the device from the former holders, after it has reattached or left.
+    /// Removes the device from the former holders, after it has reattached or left. The device then no longer keeps the
+    /// delivery from being offered to others (G5). [`Delivery::release`] removes a current holder.
     pub fn clear(&mut self, device: &DeviceId) {
         self.update_device_state(|devices| devices.former.retain(|former| former != device));
     }
@@ -520,26 +543,34 @@ impl Delivery {
 
     /// Returns the delivery's settled record.
     pub(crate) fn to_settled(&self, ending: &Ending, context: &Context<'_>) -> Settled {
+        // A completion or dismissal proves that the user saw the delivery, even without an earlier ack.
         let is_seen = self.is_seen() || ending.state == State::Completed || ending.state == State::Dismissed;
         let is_missed = ending.reason == Some(Reason::WindowClosed) && !is_seen;
-        let counts = if context.settings.version.carries_unseen_deliveries() { !is_missed } else { is_seen };
-        let may_be_carried = !self.content.has_own_window() && counts;
+        // Only a delivery that the user saw blocks the next window. Rule version 1 carries all but the missed ones.
+        let qualifies_for_carry = if context.settings.version.carries_unseen_deliveries() { !is_missed } else { is_seen };
+        // The carry extends only the session window.
+        let may_be_carried = !self.content.has_own_window() && qualifies_for_carry;
         let campaign_number = self.content.campaign();
-        let ends_with_campaign = ending.state == State::Expired
+        // These two expiries cut the delivery off: if it was not seen, the user can get the campaign again when its end
+        // is postponed or its trigger fires again. See `expired_prematurely` in `features::rounds`.
+        let expired_at_campaign_end = ending.state == State::Expired
             && self.expires_at == self.closes_at
             && self.closes_at <= context.at
             && context.campaigns.ends_at(&self.content) == Some(self.closes_at);
-        let ends_with_trigger = ending.state == State::Expired && context.campaigns.has_trigger(&self.content);
+        let expired_after_trigger = ending.state == State::Expired && context.campaigns.has_trigger(&self.content);
         let campaign_delivery = campaign_number.map(|campaign_number| CampaignDelivery {
             campaign_number,
             round: context.campaigns.round_of(&self.content),
             was_offered: self.state > State::Queued,
             was_seen: is_seen,
-            is_cut_off: (ends_with_campaign || ends_with_trigger) && !self.is_exempt() || ending.is_provisional,
+            is_cut_off: (expired_at_campaign_end || expired_after_trigger) && !self.is_exempt() || ending.is_provisional,
         });
+        // The record blocks redelivery until `closes_at`. The `Some` arms are for a campaign with a repeat interval.
         let closes_at = match campaign_delivery.and(self.content.window()) {
             _ if self.content.is_forever() => LedgerTime(u64::MAX),
+            // The interval starts at the user's completion or dismissal.
             Some(window) if context.settings.version.repeats_from_answer(ending.state) => context.at.plus(window),
+            // The next round must not start before the snooze ends.
             Some(window) if self.was_snoozed && context.settings.version.snooze_delays_next_round() => {
                 self.published_at.plus(window).max(self.waits_until)
             }
@@ -548,9 +579,12 @@ impl Delivery {
             Some(window) => self.published_at.plus(window),
             None => self.content.blocks_until(self.closes_at),
         };
+        // A late answer is compared with the record's `data`. A completed delivery takes no late answer, and a publish
+        // that was never offered cannot get one. Existing data is still recorded, to recognize a retry.
         let is_unoffered_publish = self.state == State::Queued && !is_seen && !self.is_of_campaign() && self.data().is_none();
-        let may_get_data = ending.state != State::Completed && !(is_unoffered_publish && context.settings.version.keeps_late_records());
-        let needs_data = !self.is_test && (may_get_data || self.data().is_some());
+        let may_get_late_answer =
+            ending.state != State::Completed && !(is_unoffered_publish && context.settings.version.keeps_late_records());
+        let needs_data = !self.is_test && (may_get_late_answer || self.data().is_some());
         Settled {
             id: self.id(),
             window: self.window,
@@ -570,6 +604,11 @@ impl Delivery {
         }
     }
 
+    /// Returns the fingerprint that a later publish of the same ID is compared with.
+    ///
+    /// Without revisions, this is the content's own. With revisions, a publish of any of them must count as a
+    /// duplicate, so the record gets a marker instead. [`tag_as_revised`] also keeps enough of the fingerprint to
+    /// recognize a retry of the last revision.
     fn fingerprint_to_record(&self, version: Version) -> u64 {
         if self.content.revision() == 0 {
             self.content.fingerprint()
