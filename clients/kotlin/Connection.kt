@@ -79,9 +79,9 @@ internal class Connection(
         connect()
     }
 
-    /** Makes the next connection ask the app for a token. */
+    /** Discards the token, so that no connection or post uses it, even if the app fails to return a new one. */
     fun requireNewToken() {
-        credentials.needsRenewal = true
+        credentials.discard()
     }
 
     fun disconnect(next: State) {
