@@ -5,8 +5,9 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, test } from "node:test";
 import { connect, type Delivery } from "@engage/client";
 import { EngageProvider, useConnect, useDeliveries, useDelivery, useEngage, useEngageState, useNotices, useTrack } from "@engage/client/react";
-import { act, type ReactNode, StrictMode, useEffect, useState } from "react";
+import { act, type ReactNode, StrictMode, useEffect, useLayoutEffect, useState } from "react";
 import { renderToString } from "react-dom/server";
+import { claimsOf } from "../src/protocol/token.ts";
 import { create } from "./lib/render.ts";
 import { World } from "./lib/setup.ts";
 
@@ -94,6 +95,42 @@ test("a component owns the client of the person who is signed in", async () => {
   await act(() => world.until(() => view.text() === "for ann"));
   await view.unmount();
   await world.until(() => !world.server.connections.length);
+});
+
+test("refreshToken in a layout effect uses the new getToken, and precedes a child's event", async () => {
+  let select = (_workspace: string): void => {};
+  const Page = ({ workspace }: { workspace: string }): ReactNode => {
+    const track = useTrack();
+    useEffect(() => void track("opened"), [track, workspace]);
+    return null;
+  };
+  const App = (): ReactNode => {
+    const [workspace, setWorkspace] = useState("acme");
+    select = setWorkspace;
+    const getToken = (): string => world.server.token("ann", { tags: { workspace } });
+    const engage = useConnect({ url: world.server.url, getToken, device: "phone", environment: world.environment });
+    useLayoutEffect(() => {
+      engage.refreshToken();
+      // After a slow commit, React yields before it runs the other effects.
+      const endsAt = performance.now() + 10;
+      while (performance.now() < endsAt);
+    }, [workspace]);
+    return (
+      <EngageProvider engage={engage}>
+        <Page workspace={workspace} />
+      </EngageProvider>
+    );
+  };
+  const view = await create(<App />);
+  await act(() => world.until(() => world.heard("track").length === 1));
+  // `act` would run all effects before the next microtask.
+  (globalThis as { IS_REACT_ACT_ENVIRONMENT?: boolean }).IS_REACT_ACT_ENVIRONMENT = false;
+  select("bigco");
+  await world.until(() => world.heard("track").length === 2);
+  (globalThis as { IS_REACT_ACT_ENVIRONMENT?: boolean }).IS_REACT_ACT_ENVIRONMENT = true;
+  const sent = world.server.received.filter(({ type }) => /^(hello|token|track)$/.test(type as string));
+  assert.deepEqual(sent.map(({ type, token }) => (token ? claimsOf(token as string).tags?.workspace : type)), ["acme", "track", "bigco", "track"]);
+  await view.unmount();
 });
 
 test("a component without a provider is told what is missing", () => {

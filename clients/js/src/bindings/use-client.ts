@@ -69,13 +69,9 @@ export function useClient(options: PersonOptions, startWatch?: typeof watchUser)
   const [current, setCurrent] = useState<{ readonly slot: object; readonly engage: Client }>();
   const [round, setRound] = useState(0);
   const latest = useRef(options);
-  useEffect(() => {
-    latest.current = options;
-  });
-  // A child may call `look` in an effect, and its effects run before this component's. Insertion effects run earlier.
-  const latestWhen = useRef(options.when);
+  // The app may call `look` or `refreshToken` in a layout effect or in a child's effect. Insertion effects run earlier.
   useInsertionEffect(() => {
-    latestWhen.current = options.when;
+    latest.current = options;
   });
   const { url, token, device, user } = options;
   // biome-ignore lint/correctness/useExhaustiveDependencies: each identity needs its own slot
@@ -90,7 +86,7 @@ export function useClient(options: PersonOptions, startWatch?: typeof watchUser)
         ...latest.current,
         getToken,
         ...watch?.clientOptions,
-        when: (delivery) => latestWhen.current?.(delivery) ?? true,
+        when: (delivery) => latest.current.when?.(delivery) ?? true,
       });
       // Another user has signed in, and only the token shows it.
       client.on("state", (state) => state.name === "closed" && state.code === "other_user" && setRound(round + 1));
