@@ -59,7 +59,7 @@ class Bench {
         },
         state: (state) => this.states.push(state),
       },
-      { urls, transports, canRenew, fallbackAfterMs },
+      { urls, transports, fixedToken: canRenew ? undefined : this.token, fallbackAfterMs },
     );
   }
 

@@ -5,9 +5,9 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import type { ViewClient } from "../src/deliveries/for-views.ts";
 import { claimsOf } from "../src/protocol/token.ts";
-import type { Options } from "../src/types.ts";
+import type { Options, TokenReason } from "../src/types.ts";
 import { Browser, type Tab } from "./lib/browser.ts";
-import { type Client, World } from "./lib/setup.ts";
+import { type Client, outcome, World } from "./lib/setup.ts";
 
 let world: World;
 let browser: Browser;
@@ -30,7 +30,7 @@ interface App {
 }
 
 /** Each token differs in its times, its ID, its nonce and the order of its keys. */
-function tokenOf({ user, workspace }: App): string {
+function tokenOf({ user, workspace }: Pick<App, "user" | "workspace">): string {
   const id = ++tokenCount;
   const tags = id % 2 ? { workspace, role: "admin" } : { role: "admin", workspace };
   const iat = Math.floor(world.clock.now / 1000);
@@ -168,6 +168,45 @@ describe("refreshToken", () => {
     await world.until(() => workspaces().includes("bigco"));
   });
 
+  test("does not open a waiting view of the previous workspace, and keeps a begun one", async () => {
+    let isOnPage = false;
+    const app = await open("acme", { when: ({ id }) => id !== "acme" || isOnPage });
+    publishFor("acme");
+    world.server.publish("ann", { id: "begun", steps: 2, match: { workspace: "acme" } });
+    const begun = await app.client.offered("begun");
+    void begun.step(1, { score: 9 });
+    await world.clock.pass(1000);
+    app.workspace = "bigco";
+    app.client.engage.refreshToken();
+    isOnPage = true;
+    app.client.engage.look();
+    await world.clock.pass(15_000);
+    assert.deepEqual(workspaces(), ["acme", "bigco"]);
+    assert.deepEqual(app.client.ids, ["begun"]);
+    assert.deepEqual([begun.signal.aborted, begun.data], [false, { score: 9 }]);
+    assert.deepEqual(app.client.told.filter((line) => line.includes("begun")), []);
+  });
+
+  test("keeps the built-in views from opening a delivery until the token is sent", async () => {
+    const app = await open("acme");
+    const engage = app.client.engage as ViewClient;
+    app.workspace = "bigco";
+    engage.refreshToken();
+    assert.equal(engage.freshness?.(), "returned");
+    await world.until(() => received("token").length);
+    assert.equal(engage.freshness?.(), "confirmed");
+  });
+
+  test("does not reconnect for a waiting view if the tags are the same", async () => {
+    const getToken = (): string => world.server.token("ann", { serial: ++tokenCount, tags: { workspace: "acme" } });
+    const app = await open("acme", { getToken, when: () => false });
+    publishFor("acme");
+    await world.clock.pass(1000);
+    app.client.engage.refreshToken();
+    await world.clock.pass(1000);
+    assert.deepEqual(received("hello", "token"), ["hello acme", "token acme"]);
+  });
+
   test("does nothing with a fixed token", async () => {
     const client = await world.connect({ token: world.server.token("ann") }).open();
     client.engage.refreshToken();
@@ -254,6 +293,107 @@ describe("tabs in different workspaces", () => {
     await world.clock.pass(2000);
     assert.deepEqual(received("hello", "token"), ["hello acme", "token bigco"]);
   });
+});
+
+describe("an answer in a window that the user has just turned to", () => {
+  /** Both windows are visible. The survey is open in the first one, and the user works in the second. */
+  async function openWindows() {
+    world.server.publish("ann", { id: "all", steps: 2 });
+    const acme = await open("acme");
+    const survey = await acme.client.offered("all");
+    const bigco = await open("bigco");
+    await world.clock.pass(2000);
+    return { acme, bigco, survey };
+  }
+
+  test("waits for that window's token", async () => {
+    const { acme, survey } = await openWindows();
+    acme.tab.focus();
+    void survey.step(1, { score: 9 });
+    await world.clock.pass(1000);
+    assert.deepEqual(received("hello", "token", "ack"), ["hello acme", "token bigco", "token acme", "ack"]);
+  });
+
+  test("is sent when it is overdue, if there is no token", async () => {
+    const { acme, survey } = await openWindows();
+    acme.isRouteDown = true;
+    acme.tab.focus();
+    const answer = outcome(survey.step(1, { score: 9 }));
+    await world.clock.pass(3000);
+    assert.deepEqual(received("ack"), []);
+    await world.clock.pass(2000);
+    assert.equal(answer.value?.step, 1);
+  });
+});
+
+describe("a follower whose token the server rejects", () => {
+  const tokenFor = (workspace: string, claims = {}): string => world.server.token("ann", { tags: { workspace }, ...claims });
+
+  for (const code of ["token_expired", "unauthorized"]) {
+    test(`closes alone with ${code} if both tokens are fixed`, async () => {
+      const token = tokenFor("bigco", { exp: Math.floor(world.clock.now / 1000) + 60 });
+      const leader = await open("acme", { token: tokenFor("acme"), getToken: undefined });
+      const follower = await open("bigco", { token, getToken: undefined });
+      leader.tab.focus();
+      await world.clock.pass(code === "token_expired" ? 70_000 : 2000);
+      if (code === "unauthorized") world.server.revoke(token);
+      follower.tab.focus();
+      await world.clock.pass(5000);
+      assert.ok(leader.client.isOpen);
+      assert.deepEqual(follower.client.engage.state, { name: "closed", code, reason: code });
+    });
+  }
+
+  test("is asked for a token with the reason `refused`", async () => {
+    const leader = await open("acme");
+    let cached = tokenFor("bigco");
+    const getToken = (why: TokenReason): string => (cached = why === "refused" ? tokenFor("bigco", { jti: "new" }) : cached);
+    await open("bigco", { getToken });
+    world.server.revoke(cached);
+    await world.clock.pass(5000);
+    assert.ok(leader.client.isOpen);
+    assert.deepEqual(received("hello", "token"), ["hello acme", "token bigco", "hello bigco"]);
+  });
+
+  test("stays open if the rejected token was another tab's", async () => {
+    const token = tokenFor("acme");
+    const leader = await open("acme", { getToken: (why) => (why === "refused" ? tokenFor("acme", { jti: "new" }) : token) });
+    const follower = await open("bigco", { token: tokenFor("bigco"), getToken: undefined });
+    leader.tab.focus();
+    await world.clock.pass(2000);
+    world.server.revoke(token);
+    follower.tab.focus();
+    await world.clock.pass(5000);
+    assert.ok(leader.client.isOpen && follower.client.isOpen);
+    assert.equal(workspaces().at(-1), "bigco");
+  });
+});
+
+test("a follower that has closed does not disturb the leader", async () => {
+  const leader = await open("acme");
+  const follower = await open("bigco");
+  follower.user = "bob";
+  follower.client.engage.refreshToken();
+  await world.clock.pass(2000);
+  assert.equal(follower.client.engage.state.name, "closed");
+  const { fetches } = leader;
+  follower.tab.focus();
+  await world.clock.pass(2000);
+  assert.equal(leader.fetches, fetches);
+});
+
+test("a token that arrived during a pause does not decide who the user is", async () => {
+  let fetches = 0;
+  const getToken = (): string => {
+    if (++fetches > 20) throw new Error("too many fetches");
+    if (fetches === 1) queueMicrotask(client.engage.disconnect);
+    return tokenOf({ user: fetches === 1 ? "ann" : "bob", workspace: "acme" });
+  };
+  const client = world.connect({ getToken });
+  await world.clock.pass(2000);
+  client.engage.reconnect();
+  await world.clock.pass(2000);
+  assert.deepEqual([client.isOpen, client.engage.user, fetches], [true, "bob", 2]);
 });
 
 test("tabs in one workspace fetch and send no further token", async () => {

@@ -30,7 +30,8 @@ export interface Settings {
   readonly urls: readonly string[];
   /** What can be used, the first being the one to prefer. Read anew at each attempt. */
   readonly transports: readonly Transport[];
-  readonly canRenew: boolean;
+  /** The option `token`, which cannot be renewed. The connection may still use another tab's token. */
+  readonly fixedToken: string | undefined;
   readonly fallbackAfterMs?: number | undefined;
 }
 

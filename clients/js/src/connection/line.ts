@@ -20,6 +20,8 @@ export interface LineEvents {
   identify(token: string): Promise<unknown>;
   /** Passes this token or another tab's to `Line.token`, now or later. After a mere `check`, the line needs none. */
   propose(token: string, why: TokenReason | "check"): void;
+  /** The server has rejected the latest token. */
+  rejected(code: string, reason: string): void;
   hello(token: string): ClientMessage;
   welcome(message: WelcomeMessage): void;
   message(message: ServerMessage): void;
@@ -126,7 +128,10 @@ export function createLine({ transport = "auto", url, token, fallbackAfterMs }: 
         // What forbids or objects says so by itself; of the others the last message knows more.
         if (last && code !== "bad_message" && code !== "forbidden") code = last.code;
         // The close frame only repeats the code. The error explains why the token was rejected.
-        if (isRefusal(code)) reason = last?.message ?? reason;
+        if (isRefusal(code)) {
+          reason = last?.message ?? reason;
+          events.rejected(code, reason);
+        }
         const end = (): unknown => mine === count && machine.phase() !== "paused" && machine.closed(code, last?.reason ?? reason);
         if (code === "replaced" && environment.locks) setTimeout(end, THAW_MS);
         else end();
@@ -195,7 +200,7 @@ export function createLine({ transport = "auto", url, token, fallbackAfterMs }: 
       },
       state: events.state,
     },
-    { urls: [url].flat() as string[], transports, canRenew: token === undefined, fallbackAfterMs },
+    { urls: [url].flat() as string[], transports, fixedToken: token, fallbackAfterMs },
   );
 
   return {

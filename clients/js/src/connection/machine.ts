@@ -34,7 +34,7 @@ const TIMER_MAX_MS = 86_400_000;
 export const isFinal = (code: string): boolean => /^(bad_message|forbidden|replaced|merged)$/.test(code);
 export const isRefusal = (code: string): boolean => /^(unauthorized|token_expired)$/.test(code);
 
-export function createMachine(host: Host, { urls, transports, canRenew, fallbackAfterMs }: Settings): Machine {
+export function createMachine(host: Host, { urls, transports, fixedToken, fallbackAfterMs }: Settings): Machine {
   let phase: Phase = "paused";
   let accepted: string | undefined;
   /** When the token ends, and when to renew it, by this machine's clock as far as the server's is known. */
@@ -67,6 +67,8 @@ export function createMachine(host: Host, { urls, transports, canRenew, fallback
 
   const { now, timer } = host;
   const url = (): string => urls[(urlBase + tries) % urls.length] as string;
+
+  const isFixed = (): boolean => !!fixedToken && accepted === fixedToken;
 
   const transport = (): Transport => {
     const late = Math.floor(tries / urls.length) - (isProven ? PATIENCE_PROVEN : fallbackAfterMs ? 1 : PATIENCE);
@@ -145,7 +147,7 @@ export function createMachine(host: Host, { urls, transports, canRenew, fallback
   /** Knows when the token ends by the server's clock; renews it when little of its time is left. */
   const plan = (): void => {
     const { exp } = claimsOf(accepted as string);
-    if (!exp || !canRenew) return;
+    if (!exp || isFixed()) return;
     endsAt = exp * 1000 - clockAhead;
     renewAt = endsAt - Math.min(RENEW_MAX_MS, (endsAt - now()) / 4);
     renewLater();
@@ -250,7 +252,7 @@ export function createMachine(host: Host, { urls, transports, canRenew, fallback
       }
       // A person who was forgotten begins anew.
       const isNew = /forgotten/.test(reason);
-      if (!isNew && (isFinal(code) || (isRefusal(code) && !canRenew))) return finish(code, reason);
+      if (!isNew && (isFinal(code) || (isRefusal(code) && isFixed()))) return finish(code, reason);
       if (isNew || isRefusal(code)) {
         accepted = undefined;
         why = "refused";

@@ -48,6 +48,8 @@ export const connect: Connect = (options) => {
   let isSeen: boolean | undefined;
   /** The device has no connection that is known to be alive, though it counts as open. */
   let isResting: boolean | undefined;
+  /** The device is about to send this tab's token, so the server may yet withdraw a delivery that waits. */
+  let isSwitching = false;
   const serverClock = createServerClock(environment);
   const page = createPage(environment, options.visible ?? "page", {
     onReport: (fields) => tabs?.post({ ...presence(), ...fields }),
@@ -305,6 +307,7 @@ export const connect: Connect = (options) => {
 
   const status = (next: Status): void => {
     isResting = !page.update(next) || next.isResting;
+    isSwitching = next.isResting && !!next.claims && next.claims !== (tabs?.token.claims() ?? next.claims);
     if (next.serverAheadMs !== undefined) serverClock.set(now() + next.serverAheadMs);
     setState(next);
   };
@@ -389,7 +392,10 @@ export const connect: Connect = (options) => {
     },
     allows,
     noteInput: page.noteInput,
-    freshness: page.freshness,
+    freshness() {
+      const current = page.freshness();
+      return current === "confirmed" && isSwitching ? "returned" : current;
+    },
     sleepCount: page.sleepCount,
     look() {
       released.clear();

@@ -47,7 +47,7 @@ export interface ViewNotice extends Notice {
   ageMs?(): number;
 }
 
-/** `returned` and `slept` last until the server has confirmed that the page's deliveries are still due. */
+/** `returned` and `slept` last until the server has confirmed that the page's deliveries are still due. A switch of claims counts as `returned`. */
 export type Freshness = "confirmed" | "returned" | "slept";
 
 export interface ViewClient extends Engage {

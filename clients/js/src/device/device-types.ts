@@ -26,6 +26,8 @@ export interface Device {
   readonly line: Line;
   /** Takes a token of this tab for its own posts. Returns false if it is another user's. */
   accept(token: string): boolean;
+  /** The user of the accepted tokens, once there is one. */
+  user(): string | undefined;
   /** A tab says something. */
   receive(from: string, message: FromTab): void;
   /** Stores and sends an event that was tracked in this tab. */

@@ -13,7 +13,7 @@ import { createEventQueue, type EventQueue } from "./event-queue.ts";
 import { buildHello } from "../protocol/hello.ts";
 import { ALL, type QueuedEvent } from "../protocol/hub.ts";
 import { createLine, type Line } from "../connection/line.ts";
-import { type Answer, createOutbox, fitting, messageOf, type Word } from "../protocol/outbox.ts";
+import { type Answer, createOutbox, type Entry, fitting, messageOf, type Word } from "../protocol/outbox.ts";
 import { createResponseDeadline } from "./overdue.ts";
 import { BURST, PACE_MS, PER_MS, RESERVED, RETRY_MS } from "../protocol/pacing.ts";
 import { createRequestQueue } from "./request-queue.ts";
@@ -67,14 +67,16 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     session,
     currentLine: () => line,
     currentScreen: () => screen,
-    hasUnconfirmedAnswers: () => outbox.size() > 0,
+    currentOutbox: () => outbox,
     onProgress() {
       status();
       void pump();
     },
   });
+  const dueEntries = (): Entry[] => outbox.unsent(line.count()).filter((entry) => !tokens.holdsAnswers(entry));
   const unconfirmed = (): number => outbox.size() + events.size() + requests.size();
   const deadline = createResponseDeadline(environment, () => session.outboxKeys && state?.name !== "closed" && unconfirmed(), () => {
+    tokens.releaseAnswers();
     flush(outbox.words(), tokens.isSwitching() ? [] : events.unanswered());
     // The ping detects a dead connection. On a live one, the resend gets a response.
     if (line.phase() === "open") line.resume();
@@ -122,7 +124,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     const isSwitching = tokens.isSwitching();
     // A device that becomes visible gets offers, and those must be for its new tags.
     if (!isSwitching || !screen.isVisible()) messages.push(...attention.takeMessages(screen.visibility()));
-    const entries = outbox.unsent(line.count());
+    const entries = dueEntries();
     const leaving = fitting(entries.slice(0, Math.max(0, budget - messages.length)), 0, messageOf);
     for (const entry of leaving) {
       entry.sent = line.count();
@@ -148,6 +150,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
   };
 
   const say = (from: string, n: number, word: Word): void => {
+    tokens.noteAnswer(from, word);
     outbox.add(word, (answer) => tell(from, { type: "answer", n, answer }));
     session.markUnsaved(from, n);
     save();
@@ -194,7 +197,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     mustRepeatToken = false;
     attention.record(host.presence());
     const visibility = tokens.isSwitching() ? "hidden" : screen.visibility();
-    const [message, refs] = buildHello(options, { token, device: session.deviceId, ...attention.greet(visibility), open: screen.open() }, outbox.unsent(line.count()));
+    const [message, refs] = buildHello(options, { token, device: session.deviceId, ...attention.greet(visibility), open: screen.open() }, dueEntries());
     helloRefs = refs;
     return message;
   };
@@ -280,6 +283,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
       // A check follows the end of a tab, which may only be loading its next page. Its claims stay meanwhile.
       if (why !== "check" || line.phase() === "token" || tokens.hasCurrentClaims(token)) tokens.propose(token, why === "refused");
     },
+    rejected: tokens.noteRejection,
     hello,
     welcome({ acks, dismissals, features, server_time }) {
       welcomedAt = server_time;
@@ -297,6 +301,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
   return {
     line,
     accept: session.accept,
+    user: () => session.userId,
     receive(from, message) {
       if (message.type === "say") say(from, message.n, message.word);
       else if (message.type === "reconnect") line.restart();

@@ -33,6 +33,8 @@ export interface Screen {
   readonly tabs: Map<string, Sight>;
   /** What a hello says is on the screen. */
   open(): Revised[];
+  /** Whether the device holds an offer that is not on a screen. */
+  hasWaitingOffer(): boolean;
   isVisible(): boolean;
   visibility(): Visibility;
   readonly isNewNotice: NoticeFilter;
@@ -90,6 +92,7 @@ export function createScreen(outbox: Outbox, tell: DeviceEvents["tell"]): Screen
 
   return {
     tabs,
+    hasWaitingOffer: () => [...held.values()].some(({ isShown }) => !isShown),
     isVisible: () => [...tabs.keys()].some(isSeen),
     visibility() {
       const last = tabs.get(active() as string);

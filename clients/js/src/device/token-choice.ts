@@ -3,16 +3,19 @@
  * of the tab in use.
  *
  * Each tab reports its claims. If those of the tab in use differ from the connection's, the device *switches*:
- * 1. It asks that tab for a fresh token. Events, requests and new views wait from now on.
+ * 1. It asks that tab for a fresh token. Events, requests, new views and answers under other claims wait from now on.
  * 2. It waits until the earlier answers are confirmed, because a response records the device's tags.
  * 3. It sends the token.
- * 4. If a tab has got an offer that was made under other claims than its own, the device also reconnects. A renewal has
- *    no response, so only `caught_up` shows that the server has withdrawn what no longer matches.
+ * 4. It also reconnects if a tab has got an offer that was made under other claims than its own, or if the tags have
+ *    changed while an offer waits. A renewal has no response, so only `caught_up` shows that the server has withdrawn
+ *    what no longer matches.
  */
 import type { Line } from "../connection/line.ts";
 import type { Found } from "../platform/environment.ts";
-import { type Presence, UNKNOWN_CLAIMS } from "../protocol/hub.ts";
-import { claimsOf, lastingClaimsOf } from "../protocol/token.ts";
+import { type Presence, type Rejection, UNKNOWN_CLAIMS } from "../protocol/hub.ts";
+import type { Outbox } from "../protocol/outbox.ts";
+import { claimsOf, lastingClaimsOf, tagsOf } from "../protocol/token.ts";
+import { type Key, keyOf } from "../protocol/wire.ts";
 import type { DeviceEvents } from "./device-types.ts";
 import type { Screen } from "./screen.ts";
 import type { Session } from "./session.ts";
@@ -25,7 +28,7 @@ export interface TokenChoiceHost extends Pick<DeviceEvents, "tell" | "inheritedC
   readonly session: Session;
   currentLine(): Line;
   currentScreen(): Screen;
-  hasUnconfirmedAnswers(): boolean;
+  currentOutbox(): Outbox;
   /** Called when a switch has begun or ended, or a wait is over. */
   onProgress(): void;
 }
@@ -34,11 +37,18 @@ export interface TokenChoice {
   isSwitching(): boolean;
   /** Takes the token that the leader has fetched for its connection. `isRejected` refers to the previous one. */
   propose(token: string, isRejected: boolean): void;
+  /** The server has rejected the token of the connection. The tab that it came from learns that when it is asked again. */
+  noteRejection(code: string, reason: string): void;
   /** Whether a token has the claims of the connection. */
   hasCurrentClaims(token: string): boolean;
   /** Call it after the screen has recorded the presence. `claimsBefore` are those that the tab had reported before. */
   observe(tab: string, presence: Presence, claimsBefore: string | undefined): void;
   noteOffer(tab: string): void;
+  /** Call it before the outbox gets an ack or a dismissal from `tab`. */
+  noteAnswer(tab: string, key: Key): void;
+  /** Whether a delivery's answers wait for the next token, because they were given under other claims. */
+  holdsAnswers(key: Key): boolean;
+  releaseAnswers(): void;
   /** Takes the next step, if one is due. */
   advance(): void;
   claims(): string | undefined;
@@ -46,7 +56,7 @@ export interface TokenChoice {
 }
 
 export function createTokenChoice({ now, setTimeout, clearTimeout }: Found, host: TokenChoiceHost): TokenChoice {
-  const { session, currentLine, currentScreen } = host;
+  const { session, currentLine, currentScreen, currentOutbox } = host;
   /** The claims of `session.bearer`. Undefined until the line has a token. */
   let current: string | undefined;
   /** The leader's own token, which the line gets if the tab in use returns none. */
@@ -54,9 +64,12 @@ export function createTokenChoice({ now, setTimeout, clearTimeout }: Found, host
   /** The token that the line gets next. */
   let chosen: string | undefined;
   let askedTab: string | undefined;
+  let rejection: Rejection | undefined;
   let timer: unknown;
   let hasForeignOffer = false;
   let wasSwitching = false;
+  /** The deliveries whose answers wait for the next token, by key. */
+  const heldKeys = new Set<string>();
 
   const tabInUse = () => currentScreen().tabs.get(currentScreen().active() as string);
 
@@ -70,6 +83,8 @@ export function createTokenChoice({ now, setTimeout, clearTimeout }: Found, host
   };
 
   const isSwitching = (): boolean => !!chosen || isSwitchWanted();
+
+  const holdsAnswers = (key: Key): boolean => heldKeys.has(keyOf(key));
 
   const stopWaiting = (): void => {
     clearTimeout(timer as never);
@@ -89,7 +104,7 @@ export function createTokenChoice({ now, setTimeout, clearTimeout }: Found, host
     if (askedTab === tab) return;
     askedTab = tab;
     startTimer();
-    host.tell(tab, { type: "token" });
+    host.tell(tab, { type: "token", rejection });
   };
 
   const sendChosen = (): void => {
@@ -98,11 +113,13 @@ export function createTokenChoice({ now, setTimeout, clearTimeout }: Found, host
     const claims = lastingClaimsOf(token);
     const isChange = differs(claims);
     const isPreviousValid = (claimsOf(session.bearer).exp ?? Infinity) * 1000 > now();
-    if (isChange && (line.phase() === "opening" || (host.hasUnconfirmedAnswers() && isPreviousValid))) {
+    const hasEarlierAnswers = !currentOutbox().words().every(holdsAnswers);
+    if (isChange && (line.phase() === "opening" || (hasEarlierAnswers && isPreviousValid))) {
       if (line.phase() === "token") line.token(session.bearer);
       return;
     }
-    const needsHello = isChange && hasForeignOffer && line.phase() === "open";
+    const hasOutdatedOffer = hasForeignOffer || (currentScreen().hasWaitingOffer() && tagsOf(token) !== tagsOf(session.bearer));
+    const needsHello = isChange && hasOutdatedOffer && line.phase() === "open";
     chosen = undefined;
     current = claims;
     session.bearer = token;
@@ -140,6 +157,9 @@ export function createTokenChoice({ now, setTimeout, clearTimeout }: Found, host
       proposed = token;
       considerProposed(token);
     },
+    noteRejection(code, reason) {
+      rejection = { token: session.bearer, code, reason };
+    },
     observe(tab, { claims, token }, claimsBefore) {
       if (token && tab === askedTab) askedTab = undefined;
       if (tab !== currentScreen().active()) return;
@@ -151,11 +171,19 @@ export function createTokenChoice({ now, setTimeout, clearTimeout }: Found, host
     noteOffer(tab) {
       hasForeignOffer ||= differs(currentScreen().tabs.get(tab)?.claims);
     },
+    noteAnswer(tab, key) {
+      const claims = currentScreen().tabs.get(tab)?.claims;
+      // An ack is merged with an unconfirmed one, which must keep its place before the token.
+      if (claims !== UNKNOWN_CLAIMS && differs(claims) && !currentOutbox().ack(key)) heldKeys.add(keyOf(key));
+    },
+    holdsAnswers,
+    releaseAnswers: () => heldKeys.clear(),
     advance() {
       const isOpen = currentLine().phase() === "open";
       if (proposed) considerProposed(proposed);
       else if (isOpen && chosen) sendChosen();
       else if (isOpen && isSwitchWanted()) askTabInUse();
+      if (!isSwitching()) heldKeys.clear();
       if (!isSwitching() && currentScreen().isVisible()) hasForeignOffer = false;
       if (wasSwitching === isSwitching()) return;
       wasSwitching = !wasSwitching;
@@ -163,6 +191,7 @@ export function createTokenChoice({ now, setTimeout, clearTimeout }: Found, host
     },
     reset() {
       stopWaiting();
+      heldKeys.clear();
       current = chosen = undefined;
     },
   };

@@ -119,9 +119,16 @@ export type ToTab =
   /** The leader's page has become visible or hidden. The envelope has the value. */
   | { readonly type: "visibility" }
   /** The device needs a fresh token from this tab. Only a tab that reports its claims is asked. */
-  | { readonly type: "token" }
+  | { readonly type: "token"; readonly rejection?: Rejection }
   /** A new device asks who is here. */
   | { readonly type: "who" };
+
+/** The latest token that the server has rejected. It may be any tab's. */
+export interface Rejection {
+  readonly token: string;
+  readonly code: string;
+  readonly reason: string;
+}
 
 export interface Status {
   readonly state: State;

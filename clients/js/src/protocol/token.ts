@@ -46,4 +46,7 @@ export function lastingClaimsOf(token: string): string {
   return JSON.stringify(Object.fromEntries(lasting), withSortedKeys);
 }
 
+/** Returns a text that is equal for two tokens unless their claim `tags` differs. */
+export const tagsOf = (token: string): string => JSON.stringify(claimsOf(token).tags ?? {}, withSortedKeys);
+
 export const INVALID_TOKEN = "getToken: invalid token";

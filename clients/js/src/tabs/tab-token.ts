@@ -16,6 +16,7 @@ export interface TabToken {
   claims(): string | undefined;
   /** Calls `getToken`. If a later call has overtaken this one, its token is returned instead. */
   fetchOwn(why: TokenReason): Promise<Fetched>;
+  isLatest(token: string): boolean;
   /** Returns the latest token if it has just arrived. */
   recent(): string | undefined;
   /** The client's owner starts to fetch a token. The result takes it, unless it is overtaken or another user's. */
@@ -25,7 +26,13 @@ export interface TabToken {
 }
 
 /** `onChange` is called when the claims have changed, with the new token if there is one. */
-export function createTabToken(options: Options, now: () => number, onChange: (token?: string) => void): TabToken {
+export function createTabToken(
+  options: Options,
+  now: () => number,
+  acceptedUser: () => string | undefined,
+  onChange: (token?: string) => void,
+): TabToken {
+  /** The user of the client's own tokens. It can change until the device has accepted one of them. */
   let user: string | undefined;
   let claims: string | undefined;
   let latest: string | undefined;
@@ -34,11 +41,7 @@ export function createTabToken(options: Options, now: () => number, onChange: (t
   let started = 0;
   let newest = 0;
 
-  const isOwn = (token: Fetched): token is string => {
-    if (!token || !isToken(token)) return false;
-    user ??= claimsOf(token).sub;
-    return user === claimsOf(token).sub;
-  };
+  const isOwn = (token: string): boolean => isToken(token) && claimsOf(token).sub === user;
 
   const update = (number: number, token?: string): void => {
     const before = claims;
@@ -54,16 +57,18 @@ export function createTabToken(options: Options, now: () => number, onChange: (t
     async fetchOwn(why) {
       const number = ++started;
       const token = options.token ?? (await options.getToken?.(why));
+      if (!token) return token;
+      user = acceptedUser() ?? claimsOf(token).sub;
       if (!isOwn(token)) return token;
       if (number > newest) update(number, token);
       return latest ?? token;
     },
+    isLatest: (token) => token === latest,
     recent: () => (Math.abs(now() - arrivedAt) < RECENT_MS ? latest : undefined),
     expectToken() {
       const number = ++started;
       return (token) => {
-        // The client's own first token decides who its user is.
-        if (user && isOwn(token) && number > newest) update(number, token);
+        if (isOwn(token) && number > newest) update(number, token);
       };
     },
     invalidate() {

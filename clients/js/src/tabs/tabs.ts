@@ -6,7 +6,7 @@
 import { createDevice } from "../device/device.ts";
 import type { Found } from "../platform/environment.ts";
 import { createGroup, type Group, type GroupEvents } from "./group.ts";
-import { ALL, type FromTab, type Presence, type QueuedEvent, type ToTab, UNKNOWN_CLAIMS } from "../protocol/hub.ts";
+import { ALL, type FromTab, type Presence, type QueuedEvent, type Rejection, type ToTab, UNKNOWN_CLAIMS } from "../protocol/hub.ts";
 import type { PageState } from "../platform/life-cycle.ts";
 import { INVALID_TOKEN, isToken } from "../protocol/token.ts";
 import { createTabToken, type TabToken } from "./tab-token.ts";
@@ -56,17 +56,19 @@ export function createTabs(given: Options, environment: Found, page: PageEvents)
     if (!page.isClosed()) post({ ...presence(), isBeat: true, ...fields });
   };
 
-  const token = createTabToken(options, environment.now, (changed) => {
+  const token = createTabToken(options, environment.now, () => device.user(), (changed) => {
     if (changed) device.accept(changed);
     report();
   });
 
   /** If this fails, the device asks again. */
-  const sendFreshToken = async (): Promise<void> => {
-    // A React component may announce a change in an effect that runs before its parent has updated `getToken`.
+  const sendFreshToken = async (rejection?: Rejection): Promise<void> => {
+    // The app may announce a change just before it updates what `getToken` returns.
     await undefined;
+    const isRejected = !!rejection && token.isLatest(rejection.token);
+    if (isRejected && options.token) return device.line.finish(rejection.code, rejection.reason);
     try {
-      const fresh = token.recent() ?? (await token.fetchOwn("expiring"));
+      const fresh = isRejected ? await token.fetchOwn("refused") : (token.recent() ?? (await token.fetchOwn("expiring")));
       if (!fresh) return device.line.noToken("there is no token", true);
       if (!isToken(fresh)) throw INVALID_TOKEN;
       if (!device.accept(fresh)) return device.line.finish("other_user", "");
@@ -80,7 +82,7 @@ export function createTabs(given: Options, environment: Found, page: PageEvents)
 
   const told = (message: ToTab): void => {
     if (message.type === "status" && message.status.claims) inheritedClaims = isLed() ? message.status.claims : undefined;
-    if (message.type === "token") void sendFreshToken();
+    if (message.type === "token") void sendFreshToken(message.rejection);
     else page.told(message);
   };
 
@@ -148,7 +150,11 @@ export function createTabs(given: Options, environment: Found, page: PageEvents)
       if (tab === ALL || tab === me) told(message);
       if (tab !== me && message.type !== "message") group?.tell(tab, message);
     },
-    resign: part,
+    resign() {
+      part();
+      // The page stays, and its later presences must not reach the leader.
+      left = undefined;
+    },
     forward: (notice) => post({ ...presence(), isBeat: true, notice }),
   });
 
