@@ -1,0 +1,1 @@
+import{TemplateGallery as e}from"./TemplateGallery-f7dOn_Le.js";import{Xr as t,jt as n}from"./index-aoeM6EMO.js";var r=t();function i(){return r.jsx(n,{title:`New campaign`,description:`Choose a template. You can change everything before you launch it.`,children:r.jsx(e,{})})}export{i as default};

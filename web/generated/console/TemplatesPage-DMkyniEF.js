@@ -1,1 +1,0 @@
-import{TemplateGallery as e}from"./TemplateGallery-Dg_PiDOz.js";import{Xr as t,jt as n}from"./index-DJsLP2yf.js";var r=t();function i(){return r.jsx(n,{title:`New campaign`,description:`Choose a template. You can change everything before you launch it.`,children:r.jsx(e,{})})}export{i as default};

@@ -1,1 +1,0 @@
-import{Er as e,ar as t,ir as n}from"./index-DJsLP2yf.js";var r=e({queryKey:[`attributes`],queryFn:({signal:e})=>t(n.GET(`/v1/attributes`,{signal:e})),staleTime:6e4});export{r as t};

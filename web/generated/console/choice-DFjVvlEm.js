@@ -1,1 +1,0 @@
-import{cr as e,lr as t,p as n,sr as r}from"./index-DJsLP2yf.js";var i=e=>`${r}record-${e}`,a=({path:e,name:n})=>t(i(e),n);function o(t,r){let a=n(t).filter(e=>e.path===r);return a.find(({name:t})=>t===e(i(r)))??a[0]??null}export{o as n,a as t};

@@ -1,1 +1,0 @@
-import{rr as e}from"./index-DJsLP2yf.js";var t=e=>e.replace(/[&<>"]/g,e=>`&#${e.charCodeAt(0)};`);function n(t,n){let r=(n??e.href).replace(/\/+$/,``);return`<script type="module" src="${r}/engage-ui.js"${new URL(r).pathname===`/`?``:` data-url="${r}"`} ${t}><\/script>`}export{n,t};

@@ -1,0 +1,1 @@
+import{r}from"./rolldown-runtime-BLXQ4ufn.js";import{Zr as t}from"./index-aoeM6EMO.js";var n=r(t(),1);function e(){let[r,t]=n.useState(!1);return[r,n.useCallback(r=>{let n=new IntersectionObserver(r=>t(r.at(-1)?.isIntersecting??!1));return n.observe(r),()=>n.disconnect()},[])]}export{e as t};

@@ -1,1 +1,0 @@
-import{r}from"./rolldown-runtime-BLXQ4ufn.js";import{Zr as t,er as n,g as e,m as i,p as a}from"./index-DJsLP2yf.js";var o=r(t(),1);function s(){return o.useSyncExternalStore(e,i),a(n().name)}export{s as t};
