@@ -1334,6 +1334,7 @@ export interface components {
             anonymousId?: string | null;
             context?: Record<string, unknown> | null;
             event?: string | null;
+            groupId?: string | null;
             messageId?: string | null;
             previousId?: string | null;
             properties?: Record<string, unknown> | null;
@@ -2135,6 +2136,12 @@ export interface components {
             variant?: string;
             window: string;
         };
+        OfferedTags: {
+            campaign: string;
+            tags: {
+                [key: string]: (string | number | boolean) | (string | number | boolean)[];
+            };
+        };
         OnRequest: "once" | "repeat";
         Outcome: "published" | "offered" | "shown" | "step" | "completed" | "dismissed" | "expired" | "withdrawn" | "dropped" | "notice_sent" | "notice_seen" | "unseen" | "late";
         OutcomeEvent: {
@@ -2621,6 +2628,7 @@ export interface components {
             listed_in: string[];
             merged_ids: string[];
             merged_into?: string | null;
+            offered_tags?: components["schemas"]["OfferedTags"][];
             outcomes: components["schemas"]["OutcomeLine"][];
             remembered: components["schemas"]["RememberedResult"][];
             responses: components["schemas"]["ExportedResponse"][];
