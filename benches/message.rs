@@ -49,6 +49,7 @@ fn write(criterion: &mut Criterion) {
         is_test: false,
         is_requested: false,
         is_capped: false,
+        follows_tags: false,
         round: None,
         id,
         window,

@@ -87,8 +87,13 @@ enum Kind {
     Boolean,
     Number,
     Text,
-    /// Text in which every value is `t`, or every value is `f`. It may be a boolean of PostgreSQL, or a code.
-    LoneLetter,
+}
+
+/// The headers of the columns whose type the user has chosen.
+#[derive(Clone, Copy)]
+pub(crate) struct ChosenTypes<'a> {
+    pub text: &'a [String],
+    pub boolean: &'a [String],
 }
 
 impl fmt::Display for AttributeColumn<'_> {
@@ -97,39 +102,49 @@ impl fmt::Display for AttributeColumn<'_> {
             Kind::Boolean => "boolean",
             Kind::Number => "number",
             Kind::Text => "text",
-            Kind::LoneLetter => "text, because a column with only t or only f may hold letters; hint: export a boolean as true or false",
         };
         write!(formatter, "{} ({kind})", quoted(self.name))
     }
 }
 
 impl List {
-    /// Returns the attributes' columns with their types. Those named in `text_names` are text, whatever their values.
-    pub(crate) fn attribute_columns(&self, text_names: &[String]) -> Result<Vec<AttributeColumn<'_>>, String> {
+    /// Returns the attributes' columns with their types.
+    pub(crate) fn attribute_columns(&self, chosen: ChosenTypes<'_>) -> Result<Vec<AttributeColumn<'_>>, String> {
         let mut columns = Vec::new();
         for (index, name) in other_headings(&self.table).filter(|(_, name)| !name.is_empty()) {
-            let kind = if text_names.iter().any(|text_name| text_name == name) { Kind::Text } else { self.kind_of(index) };
-            columns.push(AttributeColumn { index, name, kind });
+            columns.push(AttributeColumn { index, name, kind: self.kind_of(index, name, chosen)? });
         }
-        match text_names.iter().find(|name| columns.iter().all(|column| column.name != name.as_str())) {
+        match chosen.text.iter().chain(chosen.boolean).find(|name| columns.iter().all(|column| column.name != name.as_str())) {
             Some(unknown) => Err(format!("no column beside the user IDs has the header {}", quoted(unknown))),
             None => Ok(columns),
         }
     }
 
-    fn kind_of(&self, column: usize) -> Kind {
+    fn kind_of(&self, column: usize, name: &str, chosen: ChosenTypes<'_>) -> Result<Kind, String> {
         let values = || self.users().map(move |user| user.row.cell(column)).filter(|cell| has_value(cell));
-        if values().next().is_none() {
-            Kind::Text
-        } else if values().all(|cell| parse_boolean(cell).is_some()) {
-            Kind::Boolean
+        let is_among = |names: &[String]| names.iter().any(|other| other == name);
+        if is_among(chosen.boolean) {
+            return match values().find(|cell| parse_any_boolean(cell).is_none()) {
+                Some(cell) => Err(format!("the column {} has {}, which is not true, false, t or f", quoted(name), quoted(cell))),
+                None => Ok(Kind::Boolean),
+            };
+        }
+        let Some(first) = values().next().filter(|_| !is_among(chosen.text)) else { return Ok(Kind::Text) };
+        if values().all(|cell| parse_boolean(cell).is_some()) {
+            Ok(Kind::Boolean)
         } else if values().all(|cell| parse_postgres_boolean(cell).is_some()) {
-            let has_both = values().any(|cell| cell == "t") && values().any(|cell| cell == "f");
-            if has_both { Kind::Boolean } else { Kind::LoneLetter }
+            // A guess could change the attribute's type from one import to the next.
+            if values().all(|cell| cell == first) {
+                let name = quoted(name);
+                return Err(format!(
+                    "the column {name} has only {first}, which may be a boolean or a letter; hint: pass --boolean {name} or --text {name}"
+                ));
+            }
+            Ok(Kind::Boolean)
         } else if values().all(|cell| parse_number(cell).is_some()) {
-            Kind::Number
+            Ok(Kind::Number)
         } else {
-            Kind::Text
+            Ok(Kind::Text)
         }
     }
 }
@@ -147,6 +162,10 @@ fn parse_boolean(cell: &str) -> Option<bool> {
     } else {
         None
     }
+}
+
+fn parse_any_boolean(cell: &str) -> Option<bool> {
+    parse_boolean(cell).or_else(|| parse_postgres_boolean(cell))
 }
 
 fn parse_postgres_boolean(cell: &str) -> Option<bool> {
@@ -204,9 +223,9 @@ impl Serialize for Attributes<'_> {
 impl<'a> TypedCell<'a> {
     fn new(kind: Kind, cell: &'a str) -> TypedCell<'a> {
         let typed = match kind {
-            Kind::Boolean => parse_boolean(cell).or_else(|| parse_postgres_boolean(cell)).map(TypedCell::Boolean),
+            Kind::Boolean => parse_any_boolean(cell).map(TypedCell::Boolean),
             Kind::Number => parse_number(cell).map(TypedCell::Number),
-            Kind::Text | Kind::LoneLetter => None,
+            Kind::Text => None,
         };
         typed.unwrap_or(TypedCell::Text(cell))
     }
@@ -223,7 +242,7 @@ mod tests {
     /// Returns each user's attributes, and the rejected users.
     fn import(file: &str, text_names: &[String]) -> (Value, Vec<String>) {
         let list = read_for(Purpose::Attributes, file, &[]).unwrap();
-        let columns = list.attribute_columns(text_names).unwrap();
+        let columns = list.attribute_columns(ChosenTypes { text: text_names, boolean: &[] }).unwrap();
         let users: BTreeMap<&str, Attributes<'_>> = list.users().map(|user| (user.id, Attributes::of(user, &columns))).collect();
         (json!(users), list.rejected.iter().map(|rejection| rejection.user.clone()).collect())
     }
@@ -238,7 +257,6 @@ mod tests {
             (["2.0", "3"], json!(["2.0", "3"])),
             (["1e5", "1"], json!(["1e5", "1"])),
             (["t", "f"], json!([true, false])),
-            (["f", "f"], json!(["f", "f"])),
             (["f", "m"], json!(["f", "m"])),
             (["T", "F"], json!(["T", "F"])),
             (["TRUE", "false"], json!([true, false])),
@@ -256,11 +274,16 @@ mod tests {
     }
 
     #[test]
-    fn only_a_lone_t_or_f_is_explained() {
+    fn column_with_only_t_or_only_f_needs_a_type() {
         let list = read_for(Purpose::Attributes, "user_id,admin,size\nu1,f,t\nu2,f,f\nu3,f,m\n", &[]).unwrap();
-        let columns = list.attribute_columns(&[]).unwrap();
-        assert!(columns[0].to_string().contains("only t or only f"));
-        assert_eq!(columns[1].to_string(), r#""size" (text)"#);
+        let (admin, size) = (["admin".to_owned()], ["size".to_owned()]);
+        let first_column = |text: &[String], boolean: &[String]| {
+            list.attribute_columns(ChosenTypes { text, boolean }).map(|columns| columns[0].to_string())
+        };
+        assert!(first_column(&[], &[]).unwrap_err().contains("--boolean"));
+        assert_eq!(first_column(&admin, &[]).unwrap(), r#""admin" (text)"#);
+        assert_eq!(first_column(&[], &admin).unwrap(), r#""admin" (boolean)"#);
+        assert!(first_column(&admin, &size).unwrap_err().contains(r#"has "m""#));
     }
 
     #[test]
@@ -274,7 +297,12 @@ mod tests {
         let file = ",user_id,version,seats\n0,u1,1.8,3\n1,u2,1.9,4\n";
         let (users, _) = import(file, &["version".to_owned()]);
         assert_eq!(users, json!({"u1": {"version": "1.8", "seats": 3}, "u2": {"version": "1.9", "seats": 4}}));
-        assert!(read_for(Purpose::Attributes, file, &[]).unwrap().attribute_columns(&["Version".to_owned()]).is_err());
+        assert!(
+            read_for(Purpose::Attributes, file, &[])
+                .unwrap()
+                .attribute_columns(ChosenTypes { text: &["Version".to_owned()], boolean: &[] })
+                .is_err()
+        );
     }
 
     #[test]

@@ -267,6 +267,9 @@ fn write_offer(object: &mut Object<'_>, offer: &Offer) {
     if offer.is_capped {
         object.number("capped", true);
     }
+    if offer.follows_tags {
+        object.number("follows_tags", true);
+    }
     if let Some(round) = offer.round {
         object.text("round", &format!("{}.{}", round.campaign_number, round.number));
         round.repeats_after.into_iter().for_each(|span| object.number("repeats_after_ms", span.0));

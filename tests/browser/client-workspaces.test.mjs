@@ -79,6 +79,31 @@ test("a view that is not begun leaves with its workspace, and appears in no othe
   await surveyOf(bigco, "bigco").waitFor({ state: "detached" });
 });
 
+test("a switch removes a settled banner only if it depends on the tags", async () => {
+  const banner = { kind: "banner", title: "You are on the free plan" };
+  await putCampaign(node.api, "upgrade", banner, { audience: { match: { workspace: "free" } } });
+  await node.api.publish(user, { id: "paid", payload: { kind: "toast", title: "Payment received" } });
+  const tab = await open("free");
+  for (const id of ["upgrade", "paid"]) {
+    await until(`${id} is settled`, () => tab.page.evaluate((id) => engage.deliveries.some((one) => one.id === id && one.state === "completed"), id));
+  }
+  tab.workspace = "other";
+  await navigateAndTrack(tab, "upgraded");
+  await tab.page.getByRole("heading", { name: banner.title }).waitFor({ state: "detached" });
+  assert.deepEqual(await tab.page.evaluate(() => engage.deliveries.map(({ id }) => id)), ["paid"]);
+});
+
+test("a view that waits for its page gets the values of the new workspace", async () => {
+  const modal = { kind: "modal", where: "/billing", title: "The trial of {{workspace}} ends" };
+  await putCampaign(node.api, "trial", modal, { audience: { match: { workspace: { $in: ["one", "two"] } } }, personalize: ["workspace"] });
+  const tab = await open("one");
+  await until("the view waits", () => tab.page.evaluate(() => engage.deliveries.length === 1));
+  tab.workspace = "two";
+  await navigateAndTrack(tab, "settings");
+  await navigateAndTrack(tab, "billing");
+  assert.equal(await tab.page.getByRole("heading", { name: "The trial of" }).innerText(), "The trial of two ends");
+});
+
 const surveyOf = ({ page }, workspace) => page.getByRole("textbox", { name: `How is ${workspace}?` });
 
 function navigateAndTrack({ page }, event) {

@@ -13,7 +13,7 @@ use crate::cli::progress::BatchProgress;
 use crate::cli::target::{Permission, Target};
 use crate::cli::user_list::{self, ListFile, ListOptions};
 use crate::client::{Api, ApiError, ImportedAttributes};
-use crate::lists::attributes::Attributes;
+use crate::lists::attributes::{Attributes, ChosenTypes};
 use crate::lists::{Purpose, Rejection};
 use crate::util::batches;
 
@@ -33,6 +33,9 @@ pub(super) struct Import {
     /// Store this column as text, even if all its values are numbers or booleans; repeat it for more columns
     #[arg(long, value_name = "NAME")]
     text: Vec<String>,
+    /// Store this column as booleans, even if it has only t or only f; repeat it for more columns
+    #[arg(long, value_name = "NAME")]
+    boolean: Vec<String>,
     /// Print the result as JSON
     #[arg(long)]
     json: bool,
@@ -54,7 +57,7 @@ impl Import {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         let api = self.target.api(Permission::Publish)?;
         let list = ListFile::open(&self.file, Purpose::Attributes, self.list_options.answers())?.read_and_check(&api).await?;
-        let columns = list.attribute_columns(&self.text).map_err(|cause| anyhow!(cause))?;
+        let columns = list.attribute_columns(ChosenTypes { text: &self.text, boolean: &self.boolean }).map_err(|cause| anyhow!(cause))?;
         output::note(format_args!("attributes: {}", columns.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")));
         let items: Vec<Item<'_>> = list.users().map(|user| (user.id, Attributes::of(user, &columns))).collect();
 

@@ -11,6 +11,8 @@
 //! **Shown views.** Neither an edit nor an attribute takes a shown view away, but other tags do. A shown delivery may
 //! therefore also be on a device that agrees with one of its offers in every tag that the audience tests.
 //!
+//! A message that settles when it is shown leaves no delivery to withdraw. Its offer has `follows_tags` instead.
+//!
 //! **Answers.** A response records the tags with which the answering device last had the delivery. Only an open
 //! delivery remembers those, and a merge forgets them. The device's present tags are the fallback.
 
@@ -109,6 +111,19 @@ fn shows_outdated_values(user: &User, context: &Context<'_>, delivery: &Delivery
         && !delivery.is_overdue(context.at)
         && context.campaigns.may_offer(&delivery.content, delivery.state);
     !is_same_account || can_return && !context.keeps_ticks_of(delivery)
+}
+
+/// Returns whether the device's present tags have a part in its getting the view, or in the view's text.
+pub(crate) fn affect_view(user: &User, context: &Context<'_>, delivery: &Delivery, device: &DeviceId) -> bool {
+    let version = context.settings.version;
+    let Some(tags) = user.tags_of_id(device).filter(|_| version.tags_belong_to_devices() && delivery.is_of_campaign()) else {
+        return false;
+    };
+    let Some(stored) = context.campaigns.of(&delivery.content) else { return false };
+    let spec = stored.snapshot.campaign.spec();
+    let is_from_token = |name: &String| tags.values(name).next().is_some() || hides_attribute(Some(tags), name, version);
+    spec.audience.names().iter().chain(&spec.options.personalize).any(is_from_token)
+        && follows_tags(&eligibility::subject_of(user, context), delivery, device)
 }
 
 /// Returns whether the device's tags decide if it may have the delivery. A checklist's ticks are kept in any case, so

@@ -132,6 +132,12 @@ impl<'a> Subject<'a> {
         Subject { inputs, elsewhere, ..self }
     }
 
+    /// Returns a stored attribute that the audience tests, but that the tags hide.
+    pub(crate) fn hidden_attribute(&self, audience: &Audience) -> Option<String> {
+        let stored = &self.user?.targeting()?.attributes;
+        audience.names().into_iter().find(|name| stored.get(name).is_some() && device_tags::hides_attribute(self.tags, name, self.version))
+    }
+
     pub(crate) fn inputs(&self) -> &Inputs {
         self.inputs.get_or_init(|| self.prepare(|_| true, self.campaigns.followed.iter()))
     }

@@ -110,6 +110,9 @@ pub struct Offer {
     /// Set for a campaign that visitors get.
     #[serde(default)]
     pub round: Option<Round>,
+    /// Whether the device must remove the view when its tags change. The ledger cannot, because showing settles it.
+    #[serde(default)]
+    pub follows_tags: bool,
 }
 impl_extensible!(
     Offer,
@@ -119,7 +122,8 @@ impl_extensible!(
     until 13: |offer| offer.resume.is_none() && offer.fits_14_fields(),
     until 14: Offer::fits_14_fields,
     until 16: Offer::fits_16_fields,
-    until 19: Offer::fits_19_fields
+    until 19: Offer::fits_19_fields,
+    until 21: |offer| !offer.follows_tags
 );
 
 impl Offer {
@@ -133,7 +137,7 @@ impl Offer {
 
     /// Returns whether rule version 9 can decode the offer.
     pub(crate) fn fits_19_fields(&self) -> bool {
-        !self.is_capped && self.round.is_none()
+        !self.is_capped && self.round.is_none() && !self.follows_tags
     }
 }
 

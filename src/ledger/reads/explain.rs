@@ -419,7 +419,13 @@ impl Inquiry<'_> {
 /// Describes why the subject's tags and attributes are outside the campaign's audience.
 fn mismatch(campaign: &Campaign, subject: &Subject<'_>) -> Option<String> {
     match &campaign.spec().audience {
-        Audience::Match(condition) => condition.mismatch(subject.inputs()),
+        audience @ Audience::Match(condition) => {
+            let mismatch = condition.mismatch(subject.inputs())?;
+            Some(match subject.hidden_attribute(audience) {
+                Some(name) => format!("{mismatch}. The stored {name} is ignored, because the token has an account.* tag"),
+                None => mismatch,
+            })
+        }
         Audience::Tags(required) => missing_tag(subject.tags, required),
         Audience::Everyone | Audience::Listed => None,
     }

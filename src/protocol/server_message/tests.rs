@@ -59,6 +59,7 @@ fn offer_has_all_fields_and_verbatim_payload() {
         is_test: false,
         is_requested: false,
         is_capped: false,
+        follows_tags: false,
         round: None,
     };
     let text = r#"{"type":"offer","id":"nps","window":"w1a","scope":"user","offer":1,"step":3,"steps":5,"settle_on":"completed","data":null,"payload":{ "b": 1.0, "a":	[1] },"priority":-3,"expires_in_ms":70,"at":5}"#;

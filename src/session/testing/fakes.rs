@@ -175,6 +175,7 @@ pub fn offer(name: &str, scope: Scope, payload_bytes: usize) -> Action {
         is_test: false,
         is_requested: false,
         is_capped: false,
+        follows_tags: false,
         round: None,
     }))
 }

@@ -5,7 +5,7 @@ use engage::ledger::campaign::options::{CampaignOptions, OnRequest};
 use engage::ledger::campaign::{Audience, CampaignSpec, Change};
 use engage::ledger::model::command::{Attach, By, Visibility};
 use engage::ledger::model::effect::{Action, Effect};
-use engage::ledger::model::engagement::{Engagement, Payload, Targets};
+use engage::ledger::model::engagement::{Engagement, Payload, SettleOn, Targets};
 use engage::ledger::model::ids::{DeviceId, EngagementId, GroupName};
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::{RequestReply, State};
@@ -239,6 +239,23 @@ fn each_device_gets_its_own_values_in_offers_and_edits() {
 }
 
 #[test]
+fn offer_that_settles_when_shown_reports_whether_it_uses_tags() {
+    let by_attribute = matching(&json!({"seats": 1}));
+    for (spec, expected) in [(for_pro(), true), (personalised(nps()), true), (nps(), false), (by_attribute, false)] {
+        for settle_on in [SettleOn::Shown, SettleOn::Completed] {
+            let mut harness = Harness::new();
+            patch(&mut harness, &json!({"seats": 1}));
+            put(&mut harness, CampaignSpec { engagement: Engagement { settle_on, steps: 1, ..spec.engagement.clone() }, ..spec.clone() });
+            let attach = hello(&harness, "laptop", "big");
+            let effects = harness.apply(Command::Attach { user: harness.user.clone(), attach }).effects;
+            let flag =
+                effects.iter().find_map(|effect| if let Action::Offer(offer) = &effect.action { Some(offer.follows_tags) } else { None });
+            assert_eq!(flag, Some(expected && settle_on == SettleOn::Shown));
+        }
+    }
+}
+
+#[test]
 fn view_with_the_values_of_the_former_account_is_replaced() {
     let mut harness = shown(personalised(for_pro()));
     assert_eq!(renew(&mut harness, "laptop", "mid", &[("nps", 0)]), ["laptop: withdraw nps Moved", "laptop: offer nps #2 step 1/3"]);
@@ -373,6 +390,15 @@ fn explanation_names_the_devices() {
     let (cause, detail) = explain(&harness);
     assert_eq!(cause, Cause::Audience);
     assert!(detail.starts_with("no connected device is in the audience. On device phone, account.plan is"), "{detail}");
+}
+
+#[test]
+fn explanation_names_a_hidden_attribute() {
+    let mut harness = Harness::new();
+    patch(&mut harness, &json!({"account.owner": "Olga"}));
+    connect(&mut harness, "laptop", "big");
+    put(&mut harness, matching(&json!({"account.owner": "Olga"})));
+    assert!(explain(&harness).1.ends_with("The stored account.owner is ignored, because the token has an account.* tag"));
 }
 
 #[test]

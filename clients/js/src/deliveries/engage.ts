@@ -41,6 +41,8 @@ export const connect: Connect = (options) => {
   const queue = new Map<string, OfferMessage>();
   /** What was released waits for more than room: for a look. */
   const released = new Set<string>();
+  /** For each view with `follows_tags`, this tab's claims when it was first shown. */
+  const shownUnder = new WeakMap<Shown, string | undefined>();
   const pending: Pending = new Map();
   let said = 0;
   /** The number of messages that `answerGate` holds. They count as pending, although the device has not got them. */
@@ -214,6 +216,7 @@ export const connect: Connect = (options) => {
       const shown: Shown = createDelivery(message, {
         say(word, onSaved) {
           recordProgress(environment, message, word);
+          if (message.follows_tags && !shownUnder.has(shown)) shownUnder.set(shown, tabs?.token.claims());
           return say(word, (word.step ?? message.steps) === message.steps, onSaved);
         },
         now,
@@ -305,7 +308,16 @@ export const connect: Connect = (options) => {
     refresh();
   };
 
+  /** The server cannot withdraw a view that has settled. */
+  const removeOutdated = (): void => {
+    const claims = tabs?.token.claims();
+    for (const [key, shown] of [...screen]) {
+      if (claims && !shown.offer() && (shownUnder.get(shown) ?? claims) !== claims) withdraw(key, "moved");
+    }
+  };
+
   const status = (next: Status): void => {
+    removeOutdated();
     isResting = !page.update(next) || next.isResting;
     isSwitching = next.isResting && !!next.claims && next.claims !== (tabs?.token.claims() ?? next.claims);
     if (next.serverAheadMs !== undefined) serverClock.set(now() + next.serverAheadMs);

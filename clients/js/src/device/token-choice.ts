@@ -123,10 +123,10 @@ export function createTokenChoice({ now, setTimeout, clearTimeout }: Found, host
     chosen = undefined;
     current = claims;
     session.bearer = token;
+    // The old connection must not get the token, because its withdrawals would be lost with it.
+    if (needsHello) line.handOver(true);
     line.token(token);
-    if (!needsHello) return;
-    line.handOver(true);
-    line.connect();
+    if (needsHello) line.connect();
   };
 
   const choose = (token: string | undefined): void => {

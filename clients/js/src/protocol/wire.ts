@@ -38,6 +38,8 @@ export interface OfferMessage extends Revised {
   readonly urgent?: boolean;
   /** The global cap applies, and counts the offer unless it is deferred. */
   readonly capped?: boolean;
+  /** It settles when it is shown, and must then leave the screen if the token's tags change. */
+  readonly follows_tags?: boolean;
   readonly round?: string;
   readonly repeats_after_ms?: number;
   /** The time until a banner, toast or modal must leave the screen. */

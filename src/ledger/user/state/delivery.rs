@@ -493,6 +493,7 @@ impl Delivery {
             is_test: self.is_test && context.settings.version.marks_tests(),
             is_requested: self.is_requested,
             is_capped: has_cap && !self.is_seen() && context.settings.version >= Version::OFFER_ROUNDS,
+            follows_tags: false,
             round: context.campaigns.round_for_visitors(&self.content).filter(|_| context.settings.version >= Version::OFFER_ROUNDS),
         }
     }
