@@ -2116,6 +2116,7 @@ export interface components {
             ends_in_ms?: number;
             expires_in_ms: number;
             fixed_lifetime?: boolean;
+            follows_tags?: boolean;
             id: string;
             offer: number;
             payload: unknown;
