@@ -14,7 +14,10 @@
 //! A message that settles when it is shown leaves no delivery to withdraw. Its offer has `follows_tags` instead.
 //!
 //! **Answers.** A response records the tags with which the answering device last had the delivery. Only an open
-//! delivery remembers those, and a merge forgets them. The device's present tags are the fallback.
+//! delivery remembers those. The device's present tags are the fallback.
+//!
+//! **Merges.** A delivery takes its tags to the other ID, whose shared tags had no part in its offers. If a merge
+//! discards a copy, the tags of that copy go with it, and its answers use the fallback.
 
 use super::selection::{Criteria, Subject};
 use super::{deliveries, eligibility};
@@ -50,8 +53,40 @@ fn copy_shared_tags(user: &mut User, shared: &Tags) {
     for device in user.devices.iter_mut().filter(|device| !device.is_link) {
         device.own_tags.get_or_insert_with(|| Box::new(shared.clone()));
     }
-    for delivery in user.buffer.iter_mut().filter(|delivery| delivery.is_of_campaign() && delivery.state > State::Queued) {
+    for delivery in user.buffer.iter_mut() {
+        copy_to_delivery(delivery, shared);
+    }
+}
+
+/// Gives a campaign's delivery its own copy of the shared tags with which it was offered, unless it has one.
+fn copy_to_delivery(delivery: &mut Delivery, shared: &Tags) {
+    if delivery.is_of_campaign() && delivery.state > State::Queued {
         delivery.offered_tags.get_or_insert_with(|| Box::new(OfferedTags::new(Some(shared.clone()))));
+    }
+}
+
+/// Makes the deliveries independent of the shared tags, which a merge does not transfer.
+pub(crate) fn prepare_merge(user: &mut User, version: Version) {
+    if let Some(shared) = user.shared_tags().filter(|_| version.tags_belong_to_devices()).cloned() {
+        copy_shared_tags(user, &shared);
+    }
+}
+
+/// Keeps this user's shared tags from applying to a delivery that a merge brings without tags.
+pub(crate) fn receive_delivery(user: &User, delivery: &mut Delivery, version: Version) {
+    if version.tags_belong_to_devices() && user.shared_tags().is_some() {
+        copy_to_delivery(delivery, &Tags::default());
+    }
+}
+
+/// Records that both IDs of a merge had this key, so that an ack for it may come from a device of either.
+pub(crate) fn mark_key_as_ambiguous(user: &mut User, key: &Key, version: Version) {
+    let Some(index) = user.buffer.position(|own| own.is_of(&key.id) && own.window == key.window) else { return };
+    if let Some(shared) = user.shared_tags().filter(|_| version.tags_belong_to_devices()).cloned() {
+        copy_to_delivery(user.buffer.get_mut(index), &shared);
+    }
+    if let Some(offered) = &mut user.buffer.get_mut(index).offered_tags {
+        offered.mark_key_as_ambiguous();
     }
 }
 
@@ -176,21 +211,35 @@ fn are_alike_for(campaign: &Campaign, one: Option<&Tags>, other: Option<&Tags>, 
     })
 }
 
-/// Returns the tags that a response records if this device's ack begins it. `in_hello` has those of the hello that
-/// carried the ack. Returns `None` under older rules, which record the shared tags.
+/// Returns the tags that a response records if this device's ack has its first answer. `key` is the one that the device
+/// has sent, and `in_hello` has the tags of the hello that carried the ack.
+///
+/// Returns `None` if no tags are involved, and under older rules, which record the shared tags. The result is empty if
+/// only other devices have tags.
 pub(crate) fn of_sender(user: &User, context: &Context<'_>, id: &DeviceId, key: &Key, in_hello: Option<&Tags>) -> Option<Tags> {
     if !context.settings.version.tags_belong_to_devices() {
         return None;
     }
-    if context.link_campaign(id).is_some() {
-        return Some(user.shared_tags().cloned().unwrap_or_default());
+    let own = if context.link_campaign(id).is_some() {
+        user.shared_tags()
+    } else {
+        of_offer(user, id, key).or_else(|| user.tags_of_id(id)).or(in_hello).filter(|tags| !tags.is_empty())
+    };
+    let has_offered_tags = || user.buffer.campaign_count() > 0 && user.buffer.of(&key.id).any(|delivery| delivery.offered_tags.is_some());
+    own.cloned().or_else(|| (user.shared_tags().is_some() || has_offered_tags()).then(Tags::default))
+}
+
+/// Returns the tags with which the device last had the campaign's open delivery with this key, if it had any.
+fn of_offer<'a>(user: &'a User, id: &DeviceId, key: &Key) -> Option<&'a Tags> {
+    if user.buffer.campaign_count() == 0 {
+        return None;
     }
-    let delivery = if user.buffer.campaign_count() == 0 { None } else { user.buffer.find(key, id).map(|index| user.buffer.get(index)) };
-    let offered = delivery.filter(|delivery| delivery.is_of_campaign() && delivery.state > State::Queued).and_then(|delivery| {
-        match &delivery.offered_tags {
-            Some(offered) => offered.of(id).filter(|tags| !tags.is_empty()),
-            None => user.shared_tags(),
-        }
-    });
-    Some(offered.or_else(|| user.tags_of_id(id)).or(in_hello).cloned().unwrap_or_default())
+    let delivery = user.buffer.get(user.buffer.find(key, id)?);
+    if !delivery.is_of_campaign() || delivery.state == State::Queued {
+        return None;
+    }
+    match &delivery.offered_tags {
+        Some(offered) => offered.of(id).filter(|tags| !tags.is_empty()),
+        None => user.shared_tags(),
+    }
 }

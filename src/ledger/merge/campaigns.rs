@@ -7,7 +7,7 @@ use crate::ledger::campaign::assignment::{Assignment, CurrentDelivery};
 use crate::ledger::features::participation::{Participation, Participations};
 use crate::ledger::features::unfinished::{self, Unfinished};
 use crate::ledger::features::{experiments, imports, moves, recording};
-use crate::ledger::model::{LedgerTime, State, UserId, WindowId};
+use crate::ledger::model::{EngagementId, LedgerTime, State, UserId, WindowId};
 use crate::ledger::responses::import::Collector;
 use crate::ledger::responses::{Cause, Response, ResponseKey, StoreChange};
 use crate::ledger::user::state::settled::is_blocking;
@@ -137,15 +137,18 @@ pub(super) fn receive_response(user: &mut User, context: &mut Context<'_>, from:
     context.put_response(Response { key, record }, Cause::Server);
 }
 
-/// Gives a delivery that a merge brings a new window if its response would replace this user's own. Two shards can
-/// issue the same window ID.
+/// Returns whether the user has a delivery or record with this key. Two shards can issue the same window ID.
+pub(super) fn is_key_taken(user: &User, id: &EngagementId, window: WindowId) -> bool {
+    user.buffer.of(id).any(|own| own.window == window) || user.settled.of(id).any(|own| own.window == window)
+}
+
+/// Gives a delivery that a merge brings a new window if its response would replace this user's own.
 fn separate_response(user: &User, context: &mut Context<'_>, incoming: &mut Delivery) {
     let (id, window) = (incoming.id(), incoming.window);
-    let is_taken = || user.buffer.of(&id).any(|own| own.window == window) || user.settled.of(&id).any(|own| own.window == window);
     // A delivery that stays open beside the record can still get answers.
     let stays_beside = |own: Settled| own.window == window && (incoming.is_exempt() || !is_blocking(context, &own));
     let may_answer = incoming.has_answers() || context.settings.version.merge_separates_records() && user.settled.of(&id).any(stays_beside);
-    if context.settings.version.stores_responses() && incoming.is_of_campaign() && may_answer && is_taken() {
+    if context.settings.version.stores_responses() && incoming.is_of_campaign() && may_answer && is_key_taken(user, &id, window) {
         incoming.window = context.next_window();
     }
 }

@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 use super::features::participation::Participation;
 use super::features::targeting::Targeting;
 use super::features::unfinished::{self, Unfinished};
-use super::features::{deliveries, imports, lapse, triggers};
+use super::features::{deliveries, device_tags, imports, lapse, triggers};
 use super::model::effect::CloseReason;
 use super::model::reply::MergeReply;
 use super::model::time::NEVER;
@@ -148,7 +148,10 @@ impl MergeItem {
     pub fn bytes(&self) -> usize {
         const ITEM_BYTES: usize = 320;
         let texts = match self {
-            MergeItem::Delivery(delivery) => delivery.content.text_bytes() + delivery.data().map_or(0, |data| data.0.len()),
+            MergeItem::Delivery(delivery) => {
+                let tags_bytes = delivery.offered_tags.as_ref().map_or(0, |offered| offered.bytes() as usize);
+                delivery.content.text_bytes() + delivery.data().map_or(0, |data| data.0.len()) + tags_bytes
+            }
             MergeItem::Spread(spread) => spread.content.text_bytes(),
             MergeItem::Targeting(targeting) => targeting.bytes() as usize,
             MergeItem::Unfinished { unfinished, .. } => unfinished.ticks.iter().map(String::len).sum(),
@@ -167,6 +170,7 @@ impl MergeItem {
     fn version(&self) -> Version {
         match self {
             MergeItem::LateRecord(_) | MergeItem::UnfinishedSurvey(_) => Version::LATE_RECORDS,
+            MergeItem::Delivery(delivery) if delivery.offered_tags.is_some() => Version::DEVICE_TAGS,
             MergeItem::Delivery(Delivery { content, .. }) | MergeItem::Spread(Spread { content, .. }) if content.expires_at().is_some() => {
                 Version::QUEUED_JOBS
             }
@@ -316,6 +320,7 @@ fn prepare_transfer(user: &mut User, context: &mut Context<'_>, into: &UserId) {
     for device in user.devices.iter().filter(|device| device.is_attached()) {
         context.send(device.connection, Action::Close(CloseReason::Merged));
     }
+    device_tags::prepare_merge(user, context.settings.version);
     let real = user.buffer.iter().filter(|delivery| !delivery.is_test);
     let mut deliveries: Vec<Delivery> = real.map(|delivery| delivery.without_holders(off_screens_at(&user.devices, delivery))).collect();
     deliveries.sort_by_key(|delivery| delivery.sequence);
@@ -371,7 +376,13 @@ fn receive_part(user: &mut User, context: &mut Context<'_>, from: &UserId, part:
     if part.taken != taken {
         return MergeReply::Taken(taken);
     }
-    part.items.iter().for_each(|item| receive_item(user, context, from, item.clone(), responses));
+    for item in &part.items {
+        let taken_key = item.key().filter(|key| campaigns::is_key_taken(user, &key.id, key.window));
+        receive_item(user, context, from, item.clone(), responses);
+        if let Some(key) = taken_key {
+            device_tags::mark_key_as_ambiguous(user, &key, context.settings.version);
+        }
+    }
     imports::apply_after_merge(user, context);
     combine::restrict_to_requests(user, context);
     // The new items may change which campaigns the user should receive.
@@ -411,6 +422,7 @@ fn receive_item(user: &mut User, context: &mut Context<'_>, from: &UserId, item:
             if delivery.has_old_request(context.settings.version) {
                 lapse::convert_stored_request(user, context, &mut delivery);
             }
+            device_tags::receive_delivery(user, &mut delivery, context.settings.version);
             campaigns::receive_response(user, context, from, &mut delivery, responses);
             combine::receive_delivery(user, context, delivery);
         }

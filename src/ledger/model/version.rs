@@ -149,9 +149,12 @@ impl Version {
         self >= Version::FOURTEENTH
     }
 
+    /// The first version that decodes the tags of a delivery's offers.
+    pub(crate) const DEVICE_TAGS: Version = Version::FOURTEENTH;
+
     /// Each device has its own token tags, and an `account.*` tag hides the stored attributes of that prefix.
     pub(crate) fn tags_belong_to_devices(self) -> bool {
-        self >= Version::FOURTEENTH
+        self >= Version::DEVICE_TAGS
     }
 
     /// A sign-out does not end after 90 days.

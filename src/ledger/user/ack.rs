@@ -57,8 +57,9 @@ impl User {
         carrier: Carrier,
         tags: Option<&Tags>,
     ) -> AckReply {
+        // The key as sent, because the tags of a replacement are those of the other ID's devices.
+        context.sender_tags = hooks::sender_tags(self, context, &by.device, &ack.key(), tags);
         let renamed = self.resolve_alias(&ack.id, ack.window, &by.device).map(|window| Ack { window, ..ack.clone() });
-        context.sender_tags = hooks::sender_tags(self, context, &by.device, &renamed.as_ref().unwrap_or(ack).key(), tags);
         let reply = match &renamed {
             Some(renamed) => self.route_ack(context, by, renamed, carrier).about(ack.window),
             None => self.route_ack(context, by, ack, carrier),

@@ -28,7 +28,7 @@ pub(crate) struct Context<'a> {
     pub campaigns: &'a mut Campaigns,
     /// Remaining capacity under the shard's memory limit.
     pub bytes_left: u64,
-    /// While an ack is applied, the tags that a new response records. Always `None` before rule version 14.
+    /// While an ack is applied, the tags that a first answer records. See `features::device_tags::of_sender`.
     pub sender_tags: Option<Tags>,
 }
 

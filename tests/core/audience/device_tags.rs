@@ -3,12 +3,13 @@
 use engage::ledger::Command;
 use engage::ledger::campaign::options::{CampaignOptions, OnRequest};
 use engage::ledger::campaign::{Audience, CampaignSpec, Change};
-use engage::ledger::model::command::{Attach, By, Visibility};
+use engage::ledger::merge::MergeStep;
+use engage::ledger::model::command::{Ack, Attach, By, Visibility};
 use engage::ledger::model::effect::{Action, Effect};
 use engage::ledger::model::engagement::{Engagement, Payload, SettleOn, Targets};
 use engage::ledger::model::ids::{DeviceId, EngagementId, GroupName};
 use engage::ledger::model::limits::Settings;
-use engage::ledger::model::reply::{RequestReply, State};
+use engage::ledger::model::reply::{MergeReply, RequestReply, State};
 use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::ledger::model::version::Version;
 use engage::ledger::personalize::fill;
@@ -19,6 +20,8 @@ use serde_json::{Value, json};
 
 use crate::audience::targeting::{change, explain, matching, patch, restart};
 use crate::campaign::campaigns::{edited, nps, put};
+use crate::campaign::responses::store_of;
+use crate::delivery::merges::{merge, merge_between, step, user};
 use crate::harness::*;
 
 const NOTHING: [&str; 0] = [];
@@ -105,7 +108,38 @@ fn answer(harness: &mut Harness, device: &str) {
 }
 
 fn post_answer(harness: &mut Harness, device: &str) {
-    harness.ack_by(By::posted(DeviceId::parse(device).unwrap()), harness.build_ack("nps", 1, ANSWER));
+    let ack = harness.build_ack("nps", 1, ANSWER);
+    post(harness, device, ack);
+}
+
+fn post(harness: &mut Harness, device: &str, ack: Ack) {
+    harness.ack_by(By::posted(DeviceId::parse(device).unwrap()), ack);
+}
+
+fn running(spec: CampaignSpec) -> Harness {
+    let mut harness = Harness::new();
+    put(&mut harness, spec);
+    harness
+}
+
+/// Shows the campaign on a device of the user `name`, which then disconnects. Returns the answer that it has yet to send.
+fn answer_offline(harness: &mut Harness, name: &str, device: &str, tags: Tags) -> Ack {
+    harness.user = user(name);
+    harness.attach_with(Attach { tags, ..harness.hello(device) });
+    harness.ack(device, "nps", 0);
+    harness.close(device);
+    harness.build_ack("nps", 2, ANSWER)
+}
+
+/// Sends an answer in a hello with the tags of `account`, or else over HTTP. Returns the account that is recorded.
+fn account_of_answer(harness: &mut Harness, device: &str, ack: Ack, account: Option<&str>) -> Value {
+    if let Some(account) = account {
+        let attach = Attach { acks: vec![ack], ..hello(harness, device, account) };
+        harness.attach_with(attach);
+    } else {
+        post(harness, device, ack);
+    }
+    recorded(harness)["account.id"].clone()
 }
 
 #[test]
@@ -338,6 +372,95 @@ fn late_answer_never_gets_the_tags_of_another_device() {
         }
         post_answer(&mut harness, "laptop");
         assert_eq!(recorded(&harness)["account.id"], expected);
+    }
+}
+
+#[test]
+fn merged_delivery_keeps_the_tags_of_its_offer() {
+    for in_hello in [None, Some("mid")] {
+        let mut harness = running(for_pro());
+        let ack = answer_offline(&mut harness, "anon", "laptop", tags("big"));
+        harness.user = user("ann");
+        connect(&mut harness, "phone", "tiny");
+        assert_eq!(merge(&mut harness), NOTHING, "the phone's account is not in the audience");
+        restart(&mut harness);
+        assert_eq!(account_of_answer(&mut harness, "laptop", ack, in_hello), "big");
+    }
+}
+
+#[test]
+fn merged_view_continues_in_a_matching_account() {
+    let mut harness = running(for_pro());
+    answer_offline(&mut harness, "anon", "laptop", tags("big"));
+    merge(&mut harness);
+    assert_eq!(connect(&mut harness, "phone", "mid"), ["phone: offer nps #2 step 1/3"]);
+    answer(&mut harness, "phone");
+    assert_eq!(recorded(&harness)["account.id"], "mid");
+}
+
+#[test]
+fn merged_delivery_without_tags_gets_none_from_another_device() {
+    for in_hello in [None, Some("mid")] {
+        let mut harness = running(nps());
+        let ack = answer_offline(&mut harness, "anon", "laptop", Tags::default());
+        harness.user = user("ann");
+        connect(&mut harness, "phone", "tiny");
+        merge(&mut harness);
+        assert_eq!(account_of_answer(&mut harness, "laptop", ack, in_hello), json!(in_hello));
+    }
+}
+
+#[test]
+fn tags_of_the_remaining_copy_apply_only_to_its_own_answers() {
+    let cases = [("laptop", None, None), ("laptop", Some("big"), Some("big")), ("phone", None, Some("tiny"))];
+    for (device, in_hello, expected) in cases {
+        let mut harness = running(nps());
+        let to_discarded = answer_offline(&mut harness, "anon", "laptop", tags("big"));
+        let to_remaining = answer_offline(&mut harness, "ann", "phone", tags("tiny"));
+        merge(&mut harness);
+        let ack = if device == "laptop" { to_discarded } else { to_remaining };
+        assert_eq!(account_of_answer(&mut harness, device, ack, in_hello), json!(expected), "{device}");
+    }
+}
+
+#[test]
+fn answer_to_a_discarded_copy_replaces_the_tags_of_earlier_progress() {
+    let mut harness = running(nps());
+    let ack = answer_offline(&mut harness, "anon", "laptop", tags("big"));
+    harness.user = user("ann");
+    connect(&mut harness, "phone", "tiny");
+    harness.ack("phone", "nps", 1);
+    merge(&mut harness);
+    post(&mut harness, "laptop", ack);
+    let answered = store_of(&harness).into_values().find(|record| record.data.is_some()).unwrap();
+    assert_eq!(answered.attributes, None);
+}
+
+#[test]
+fn copies_with_the_same_key_do_not_share_their_tags() {
+    for in_hello in [None, Some("big")] {
+        let (mut target, mut source) = (running(nps()), running(nps()));
+        target.skip_checks();
+        source.skip_checks();
+        let ack = answer_offline(&mut source, "anon", "laptop", tags("big"));
+        assert_eq!(answer_offline(&mut target, "ann", "phone", tags("tiny")).window, ack.window);
+        merge_between(&mut target, &mut source);
+        assert_eq!(account_of_answer(&mut target, "laptop", ack, in_hello), json!(in_hello));
+    }
+}
+
+#[test]
+fn merge_needs_rules_14_only_to_transfer_tags() {
+    for (version, tags, expected) in
+        [(Version::NEWEST, tags("big"), true), (Version::NEWEST, Tags::default(), false), (Version(13), tags("big"), false)]
+    {
+        let mut harness = Harness::with_version(version, Settings::default());
+        put(&mut harness, nps());
+        answer_offline(&mut harness, "anon", "laptop", tags);
+        step(&mut harness, ("ann", "anon"), MergeStep::Begin);
+        let (MergeReply::Part(part), _) = step(&mut harness, ("anon", "ann"), MergeStep::Give { taken: 0 }) else { panic!("no part") };
+        let take = Command::Merge { user: user("ann"), other: user("anon"), step: MergeStep::Take(part) };
+        assert_eq!(take.version() > Version(13), expected);
     }
 }
 

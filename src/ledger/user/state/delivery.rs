@@ -436,8 +436,8 @@ impl Delivery {
 
     /// Returns a copy without holders that is not offered before `at`.
     pub(crate) fn without_holders(&self, at: LedgerTime) -> Delivery {
-        // The target's shard may run older rules, which cannot decode `corrections`, the last holder or its tags.
-        let mut delivery = Delivery { corrections: 0, last_holder: 0, is_unattended: false, offered_tags: None, ..self.clone() };
+        // The target's shard may run older rules, which cannot decode `corrections` or the last holder.
+        let mut delivery = Delivery { corrections: 0, last_holder: 0, is_unattended: false, ..self.clone() };
         delivery.waits_until = self.waits_until.max(at);
         delivery.update_device_state(|devices| (devices.holders, devices.former) = (Vec::new(), Vec::new()));
         delivery

@@ -18,6 +18,8 @@ pub(crate) struct OfferedTags {
     earlier: Option<Tags>,
     /// Oldest first.
     by_device: Vec<DeviceOffer>,
+    /// Whether both IDs of a merge had the delivery's key. A device without an entry may then have had the other copy.
+    is_key_ambiguous: bool,
 }
 
 /// The tags with which one device last had the delivery.
@@ -31,7 +33,11 @@ struct DeviceOffer {
 
 impl OfferedTags {
     pub(crate) fn new(earlier: Option<Tags>) -> OfferedTags {
-        OfferedTags { earlier, by_device: Vec::new() }
+        OfferedTags { earlier, by_device: Vec::new(), is_key_ambiguous: false }
+    }
+
+    pub(crate) fn mark_key_as_ambiguous(&mut self) {
+        self.is_key_ambiguous = true;
     }
 
     /// Records that the device has the delivery with these tags.
@@ -50,7 +56,8 @@ impl OfferedTags {
     /// Returns the tags with which the device last had the delivery.
     pub(crate) fn of(&self, device: &DeviceId) -> Option<&Tags> {
         let hash = holder_hash(device);
-        self.by_device.iter().find(|offer| offer.device_hash == hash).map(|offer| &offer.tags).or(self.earlier.as_ref())
+        let earlier = self.earlier.as_ref().filter(|_| !self.is_key_ambiguous);
+        self.by_device.iter().find(|offer| offer.device_hash == hash).map(|offer| &offer.tags).or(earlier)
     }
 
     /// Returns all tags, oldest first.
