@@ -99,12 +99,16 @@ pub(crate) fn record_offer(user: &mut User, context: &Context<'_>, index: usize,
     }
     let tags = user.tags_of(device).cloned().unwrap_or_default();
     let earlier = (delivery.state > State::Queued).then(|| user.shared_tags().cloned().unwrap_or_default());
-    let were_tested = follows_tags(&eligibility::subject_of(user, context), delivery, id);
+    let has_passed_audience = tags_decide_eligibility(&eligibility::subject_of(user, context), delivery, id);
     if context.keeps_ticks_of(delivery) && user.last_offered_tags(delivery) != user.tags_of(device) {
         // The new tags may tick an item.
         user.evaluated_change.invalidate();
     }
-    user.buffer.get_mut(index).offered_tags.get_or_insert_with(|| Box::new(OfferedTags::new(earlier))).record(id, tags, were_tested);
+    user.buffer.get_mut(index).offered_tags.get_or_insert_with(|| Box::new(OfferedTags::new(earlier))).record(
+        id,
+        tags,
+        has_passed_audience,
+    );
 }
 
 /// Withdraws the views that an attaching device may not keep with its new tags. One that only has outdated values is
@@ -132,7 +136,7 @@ pub(crate) fn review_screen(user: &mut User, context: &mut Context<'_>, attach: 
 /// replaced. Within one account, that is not worth collapsing a checklist, or losing a view that cannot return.
 fn shows_outdated_values(user: &User, context: &Context<'_>, delivery: &Delivery, attach: &Attach) -> bool {
     let is_open = attach.open.iter().any(|key| delivery.is_key(key, &attach.device));
-    if !is_open || !follows_tags(&eligibility::subject_of(user, context), delivery, &attach.device) {
+    if !is_open || !tags_decide_eligibility(&eligibility::subject_of(user, context), delivery, &attach.device) {
         return false;
     }
     let Some(before) = delivery.offered_tags.as_ref().and_then(|offered| offered.of(&attach.device)) else { return false };
@@ -149,7 +153,7 @@ fn shows_outdated_values(user: &User, context: &Context<'_>, delivery: &Delivery
 }
 
 /// Returns whether the device's present tags have a part in its getting the view, or in the view's text.
-pub(crate) fn affect_view(user: &User, context: &Context<'_>, delivery: &Delivery, device: &DeviceId) -> bool {
+pub(crate) fn view_depends_on_tags(user: &User, context: &Context<'_>, delivery: &Delivery, device: &DeviceId) -> bool {
     let version = context.settings.version;
     let Some(tags) = user.tags_of_id(device).filter(|_| version.tags_belong_to_devices() && delivery.is_of_campaign()) else {
         return false;
@@ -158,12 +162,12 @@ pub(crate) fn affect_view(user: &User, context: &Context<'_>, delivery: &Deliver
     let spec = stored.snapshot.campaign.spec();
     let is_from_token = |name: &String| tags.values(name).next().is_some() || hides_attribute(Some(tags), name, version);
     spec.audience.names().iter().chain(&spec.options.personalize).any(is_from_token)
-        && follows_tags(&eligibility::subject_of(user, context), delivery, device)
+        && tags_decide_eligibility(&eligibility::subject_of(user, context), delivery, device)
 }
 
 /// Returns whether the device's tags decide if it may have the delivery. A checklist's ticks are kept in any case, so
 /// it never counts as begun.
-fn follows_tags(subject: &Subject<'_>, delivery: &Delivery, device: &DeviceId) -> bool {
+fn tags_decide_eligibility(subject: &Subject<'_>, delivery: &Delivery, device: &DeviceId) -> bool {
     let is_begun = delivery.is_begun(subject.version) && !subject.campaigns.is_checklist(&delivery.content, subject.version);
     let is_requested = delivery.is_on_demand() || delivery.is_requested_by(device);
     !is_begun && !is_requested && device.link_campaign().is_none()
@@ -181,12 +185,12 @@ pub(crate) fn excluded_devices(user: &User, subject: &Subject<'_>, delivery: &De
         let agrees = |offered: Option<&Tags>| are_alike_for(campaign, offered, tags, subject.version);
         delivery.is_seen()
             && match &delivery.offered_tags {
-                Some(offered) => offered.tested().any(|offered| agrees(Some(offered))),
+                Some(offered) => offered.matching_audience().any(|offered| agrees(Some(offered))),
                 None => agrees(user.shared_tags()),
             }
     };
     let mut devices = devices_outside_audience(user, subject, campaign);
-    devices.retain(|id| follows_tags(subject, delivery, id) && !was_shown_with(user.tags_of_id(id)));
+    devices.retain(|id| tags_decide_eligibility(subject, delivery, id) && !was_shown_with(user.tags_of_id(id)));
     devices
 }
 

@@ -112,7 +112,7 @@ fn with_tags(tags: Option<&Tags>, mut object: serde_json::Map<String, serde_json
 impl Context<'_> {
     pub(crate) fn put_response(&mut self, response: Response, cause: Cause) {
         self.campaigns.record_response(response.key.campaign);
-        let cause = if cause == Cause::User && self.sender_tags.is_some() { Cause::TaggedUser } else { cause };
+        let cause = if cause == Cause::User && self.sender_tags.is_some() { Cause::UserWithSenderTags } else { cause };
         self.responses.push(StoreChange::Put(response, cause));
     }
 

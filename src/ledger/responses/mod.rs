@@ -146,7 +146,7 @@ pub enum Cause {
     Closing,
     /// Like `User`, if any of the user's devices has token tags. If it is the first answer, its attributes replace those
     /// of the progress before it, which may be from another account.
-    TaggedUser,
+    UserWithSenderTags,
 }
 
 impl ResponseRecord {
@@ -174,13 +174,13 @@ impl ResponseRecord {
     #[must_use]
     pub fn after(self, stored: ResponseRecord, cause: Cause) -> ResponseRecord {
         let (at, revision) = match cause {
-            Cause::User | Cause::TaggedUser => (self.at, self.revision),
+            Cause::User | Cause::UserWithSenderTags => (self.at, self.revision),
             Cause::Server => (stored.at, stored.revision),
             Cause::Closing => (stored.at, self.revision),
         };
         let is_first_answer = stored.data.is_none() && self.data.is_some();
         let attributes = match cause {
-            Cause::TaggedUser if is_first_answer => self.attributes.clone(),
+            Cause::UserWithSenderTags if is_first_answer => self.attributes.clone(),
             _ if is_first_answer => self.fill_in_event_values(&stored).or(stored.attributes),
             _ => stored.attributes,
         };

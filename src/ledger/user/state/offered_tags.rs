@@ -28,7 +28,7 @@ struct DeviceOffer {
     device_hash: u32,
     tags: Tags,
     /// `false` if the device had it whatever its tags, as after a request.
-    were_tested: bool,
+    has_passed_audience: bool,
 }
 
 impl OfferedTags {
@@ -41,7 +41,7 @@ impl OfferedTags {
     }
 
     /// Records that the device has the delivery with these tags.
-    pub(crate) fn record(&mut self, device: &DeviceId, tags: Tags, were_tested: bool) {
+    pub(crate) fn record(&mut self, device: &DeviceId, tags: Tags, has_passed_audience: bool) {
         let device_hash = holder_hash(device);
         self.by_device.retain(|offer| offer.device_hash != device_hash);
         if self.by_device.len() == DEVICES_MAX {
@@ -50,7 +50,7 @@ impl OfferedTags {
             self.earlier = None;
         }
         self.by_device.reserve_exact(1);
-        self.by_device.push(DeviceOffer { device_hash, tags, were_tested });
+        self.by_device.push(DeviceOffer { device_hash, tags, has_passed_audience });
     }
 
     /// Returns the tags with which the device last had the delivery.
@@ -66,8 +66,8 @@ impl OfferedTags {
     }
 
     /// Returns the tags that have passed the campaign's audience.
-    pub(crate) fn tested(&self) -> impl Iterator<Item = &Tags> {
-        self.earlier.iter().chain(self.by_device.iter().filter(|offer| offer.were_tested).map(|offer| &offer.tags))
+    pub(crate) fn matching_audience(&self) -> impl Iterator<Item = &Tags> {
+        self.earlier.iter().chain(self.by_device.iter().filter(|offer| offer.has_passed_audience).map(|offer| &offer.tags))
     }
 
     /// Returns the approximate memory use.

@@ -67,7 +67,7 @@ fn digest_storage_effects(effects: &StorageEffects) -> u32 {
         Cause::User => 0,
         Cause::Server => 1,
         Cause::Closing => 2,
-        Cause::TaggedUser => 3,
+        Cause::UserWithSenderTags => 3,
     };
     let changes = effects.responses.iter().map(|change| match change {
         StoreChange::Put(response, cause) => digest(&(0, response, number_of(*cause))),
