@@ -115,11 +115,11 @@ impl<'a> Editor<'a> {
         self.absorb_removals(other);
     }
 
-    fn absorb_attributes(&mut self, other: &'a Targeting, is_wanted: impl Fn(&str) -> bool) {
+    fn absorb_attributes(&mut self, other: &'a Targeting, should_copy: impl Fn(&str) -> bool) {
         let ages = other.write_times.ages.iter().copied().chain(std::iter::repeat(0));
         for ((name, value), age) in other.attributes.iter().zip(ages) {
             let written_s = seconds(other.updated_at).saturating_sub(age.into()).min(self.now_s);
-            if is_wanted(name) && !self.entries.contains_key(name) && !self.has_newer(name, written_s) {
+            if should_copy(name) && !self.entries.contains_key(name) && !self.has_newer(name, written_s) {
                 self.insert(name, Entry { value, written_s, bytes: json_bytes(name, value) });
             }
         }
