@@ -203,7 +203,7 @@ async fn webhook_gets_the_key_of_a_response_and_then_its_deletion() {
 }
 
 #[tokio::test]
-async fn webhook_gets_a_reset_after_a_restore_and_tells_deletions_of_one_key_apart() {
+async fn restore_resets_a_webhook_and_repeats_a_deletion() {
     let folder = tempfile::tempdir().expect("a temporary directory");
     let backup = folder.path().join("backup");
     let backup = backup.to_str().expect("a UTF-8 path");
