@@ -231,6 +231,12 @@ mutants! {
     RestoreUndoesErasure,
     /// The proofs of a handshake do not cover its TLS session.
     ProofIgnoresSession,
+    /// A response records the tags of the device that connected last.
+    ResponseHasLatestTags,
+    /// A removal from a campaign's list is confirmed, but the user stays listed.
+    RemovedUserStaysListed,
+    /// The feed of changed responses omits deletions.
+    DeletionLeavesNoTombstone,
 }
 
 /// Environment variable that holds the name of the active mutant, or [`NONE`].

@@ -275,6 +275,9 @@ pub(crate) fn unlist(user: &mut User, context: &mut Context<'_>, id: &Engagement
     let Some(index) = profile.listed.iter().position(|listing| listing.campaign_number == campaign_number) else {
         return ListReply::NotListed;
     };
+    if mutant!(RemovedUserStaysListed) {
+        return ListReply::Removed;
+    }
     let Listing { is_waiting, .. } = profile.listed.remove(index);
     context.campaigns.count_of(id, campaign_number, |totals| {
         totals.listed -= 1;

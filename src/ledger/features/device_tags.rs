@@ -224,7 +224,7 @@ pub(crate) fn of_sender(user: &User, context: &Context<'_>, id: &DeviceId, key: 
     if !context.settings.version.tags_belong_to_devices() {
         return None;
     }
-    let own = if context.link_campaign(id).is_some() {
+    let own = if context.link_campaign(id).is_some() || mutant!(ResponseHasLatestTags) {
         user.shared_tags()
     } else {
         of_offer(user, id, key).or_else(|| user.tags_of_id(id)).or(in_hello).filter(|tags| !tags.is_empty())

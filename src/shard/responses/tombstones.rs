@@ -60,7 +60,7 @@ impl FeedState {
         let record: ResponseRecord = decode(value)?;
         // A replay after a copy can meet a record that a later change has stored. The copy had the right tombstones.
         let is_from_later_change = dropped.is_none() && record.sequence > sequence;
-        if record.data.is_none() || is_from_later_change {
+        if record.data.is_none() || is_from_later_change || mutant!(DeletionLeavesNoTombstone) {
             return Ok(None);
         }
         let entry = Entry { sequence, key: FeedKey::of(hash_key, key) };
