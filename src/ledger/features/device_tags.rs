@@ -104,11 +104,8 @@ pub(crate) fn record_offer(user: &mut User, context: &Context<'_>, index: usize,
         // The new tags may tick an item.
         user.evaluated_change.invalidate();
     }
-    user.buffer.get_mut(index).offered_tags.get_or_insert_with(|| Box::new(OfferedTags::new(earlier))).record(
-        id,
-        tags,
-        has_passed_audience,
-    );
+    let offered = user.buffer.get_mut(index).offered_tags.get_or_insert_with(|| Box::new(OfferedTags::new(earlier)));
+    offered.record(id, tags, has_passed_audience);
 }
 
 /// Withdraws the views that an attaching device may not keep with its new tags. One that only has outdated values is

@@ -144,8 +144,8 @@ pub enum Cause {
     Server,
     /// The user completed or dismissed the delivery without new data.
     Closing,
-    /// Like `User`, if any of the user's devices has token tags. If it is the first answer, its attributes replace those
-    /// of the progress before it, which may be from another account.
+    /// Like `User`, if any of the user's devices has token tags. If it is the first answer, its attributes replace
+    /// those of the progress before it, which may be from another account.
     UserWithSenderTags,
 }
 

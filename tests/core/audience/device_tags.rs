@@ -122,7 +122,7 @@ fn running(spec: CampaignSpec) -> Harness {
     harness
 }
 
-/// Shows the campaign on a device of the user `name`, which then disconnects. Returns the answer that it has yet to send.
+/// Shows the campaign on a device of the user `name`, which then disconnects. Returns its unsent answer.
 fn answer_offline(harness: &mut Harness, name: &str, device: &str, tags: Tags) -> Ack {
     harness.user = user(name);
     harness.attach_with(Attach { tags, ..harness.hello(device) });
