@@ -19,7 +19,7 @@ pub(super) const ATTEMPTS_MAX: usize = 5;
 
 const DELETED: &str =
     "the campaign was deleted, and creating it again would offer it to all its users again; hint: remove the file, or pass --restart";
-const ENDED: &str = "the campaign has ended, and the file differs from it; hint: remove the file, or rename it to create a new campaign; \
+const ENDED: &str = "the campaign has ended; hint: remove the file, or rename it to create a new campaign; \
     --restart works only if the file raises the `ends_at` or `stop_after` that has ended it";
 const ENDED_AT_SOURCE: &str =
     "the campaign has ended or was deleted where it was exported from; hint: remove the file, or its `ended` field to apply it";
@@ -138,12 +138,14 @@ impl Planner<'_> {
             after => after?,
         };
         let revision = before.campaign.revision;
+        let has_ended = before.campaign.state == "ended";
         if after.campaign.revision == revision {
             // Saving an equal file changes nothing, and makes this revision the one that later files are compared with.
             let save_if = (applied.revision != Some(revision)).then_some(condition);
-            return Ok(Step { save_if, ..Step::new(file, Action::Unchanged) });
+            let step = if has_ended { Step::skip(file, ENDED) } else { Step::new(file, Action::Unchanged) };
+            return Ok(Step { save_if, ..step });
         }
-        if before.campaign.state == "ended" && !self.overrides.restart {
+        if has_ended && !self.overrides.restart {
             return Ok(Step::skip(file, ENDED));
         }
         let mut conflicts = Vec::from_iter(self.pause_conflict(file, &after));

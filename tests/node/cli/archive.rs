@@ -39,8 +39,8 @@ fn archived_campaign_is_marked_and_treated_as_ended() {
     for id in ["edited", "same"] {
         campaign(&node, &["archive", id]);
     }
-    assert_eq!(campaign(&node, &["diff", dir, "--check"]), "edited: to skip\nsame: unchanged\n");
-    assert_eq!(campaign(&node, &["apply", dir]), "edited: skipped\nsame: unchanged\n");
+    assert_eq!(campaign(&node, &["diff", dir, "--check"]), "edited: to skip\nsame: to skip\n");
+    assert_eq!(campaign(&node, &["apply", dir]), "edited: skipped\nsame: skipped\n");
     assert_eq!(campaign(&node, &["export", dir, "--json"]), "[]\n");
 
     let archived = status(&node, "edited");

@@ -135,8 +135,20 @@ fn ended_campaign_restarts_only_with_the_flag() {
     assert_eq!(status(&node, "news")["state"], "running");
 
     campaign(&node, &["end", "news"]);
-    assert_eq!(checkout.apply(&node, &[]), "news: unchanged\n");
     Checkout::with_news(2, json!({})).assert_skipped(&node, "has ended");
+}
+
+#[test]
+fn equal_file_of_an_ended_campaign_is_skipped() {
+    let node = dedicated(&[]);
+    let checkout = Checkout::with_news(1, json!({}));
+    checkout.apply(&node, &[]);
+    campaign(&node, &["end", "news"]);
+    checkout.assert_skipped(&node, "has ended");
+    assert_eq!(checkout.apply(&node, &["--restart"]), "news: skipped\n");
+    assert_eq!(campaign(&node, &["diff", checkout.dir(), "--check"]), "news: to skip\n");
+    let steps: Value = serde_json::from_str(&checkout.apply(&node, &["--json"])).unwrap();
+    assert_eq!(steps[0]["action"], "skip");
 }
 
 #[test]
