@@ -1,5 +1,6 @@
 //! `engage campaign answers`, `responses` and `summary`: print a campaign's results.
 
+use std::collections::BTreeSet;
 use std::io::{self, IsTerminal as _, Write as _};
 
 use anyhow::{Context as _, ensure};
@@ -15,6 +16,8 @@ use crate::client::{Pieces, QuestionSummary, ResponseExport, ResponseSearch, Sum
 
 const REMOVED: &str = " (removed)";
 const INTERRUPTED: &str = "the download was interrupted; hint: run the command again";
+/// The maximum of `--top`, and its default with `--sort`.
+const TOP_MAX: u16 = 500;
 /// A workbook is a ZIP file, whose last record has this size and signature.
 const ZIP_END_BYTES: usize = 22;
 const ZIP_END_SIGNATURE: &[u8] = b"PK\x05\x06";
@@ -85,7 +88,7 @@ pub(super) struct Summarize {
     #[arg(long, value_name = "ATTRIBUTE", value_parser = value_parsers::text)]
     by: Option<String>,
     /// Keep only this many values of --by, those with the most responses or the first ones of --sort
-    #[arg(long, value_name = "COUNT", requires = "by", value_parser = input::whole::<u16>(1..=500))]
+    #[arg(long, value_name = "COUNT", requires = "by", value_parser = input::whole::<u16>(1..=TOP_MAX))]
     top: Option<u16>,
     /// List the values of --by with the lowest score in the first rating question first
     #[arg(long, requires = "by", value_parser = ["score"])]
@@ -199,15 +202,15 @@ impl Summarize {
         if let Some(by) = self.by.as_ref().filter(|_| is_unused) {
             output::note(format_args!("warning: no response in this range has the attribute {by:?}"));
         }
-        output::data(report(&summary, &query))
+        output::data(report(&summary, &query, &options))
     }
 }
 
 /// Formats the scores, the progress and the attribute names as paragraphs.
-fn report(summary: &Summary, query: &SummaryQuery) -> String {
+fn report(summary: &Summary, query: &SummaryQuery, options: &SummaryOptions) -> String {
     let has_stops = summary.groups.iter().filter_map(|group| group.tour.as_ref()).any(|tour| tour.users > 0);
     let mut paragraphs = vec![table(&if has_stops { stop_rows(summary, query) } else { score_rows(summary, query) })];
-    paragraphs.extend(summary.omitted.map(|count| format!("responses with other values: {count}")));
+    paragraphs.extend(summary.omitted.map(|count| format!("{}: {count}", omitted_label(summary, options))));
     if !summary.progress.is_empty() {
         let mut rows = vec![cells(["QUESTION", "SKIPPED", "LEFT", "OPEN"])];
         for (id, progress) in &summary.progress {
@@ -219,6 +222,16 @@ fn report(summary: &Summary, query: &SummaryQuery) -> String {
         paragraphs.push(escape::line(&format!("attributes for --by: {}", summary.attributes.join(", "))));
     }
     paragraphs.join("\n\n")
+}
+
+/// Describes the responses that `omitted` counts. Those without a value have their own group, except with `--sort`.
+fn omitted_label(summary: &Summary, options: &SummaryOptions) -> &'static str {
+    if options.sort.is_none() {
+        return "responses with other values";
+    }
+    let values: BTreeSet<_> = summary.groups.iter().map(|group| &group.value).collect();
+    let lists_all_values = values.len() < usize::from(options.top.unwrap_or(TOP_MAX));
+    if lists_all_values { "responses without a value" } else { "responses with other values or without a value" }
 }
 
 /// Returns the headings of the columns that identify a group.
@@ -324,7 +337,8 @@ mod tests {
             "pro   5      4          1          1     5     0        0        0     0",
             "pro   5      4          1          2     4     1        0        1     0",
         ];
-        assert_eq!(report(&summary, &SummaryQuery { by: Some("plan".to_owned()), ..SummaryQuery::default() }), expected.join("\n"));
+        let query = SummaryQuery { by: Some("plan".to_owned()), ..SummaryQuery::default() };
+        assert_eq!(report(&summary, &query, &SummaryOptions::default()), expected.join("\n"));
         assert_eq!(serde_json::to_value(&summary).unwrap()["groups"][0]["tour"], tour);
     }
 
@@ -337,7 +351,7 @@ mod tests {
             "RESPONSES  QUESTION  VALID  INVALID  UNITS  SCORE  SHARES",
             "9          nps       9      0        2      0      6=50.0% 10=50.0%",
         ];
-        assert_eq!(report(&summary, &SummaryQuery::default()), expected.join("\n"));
+        assert_eq!(report(&summary, &SummaryQuery::default(), &SummaryOptions::default()), expected.join("\n"));
     }
 
     #[test]
@@ -360,6 +374,6 @@ mod tests {
             "",
             "attributes for --by: plan",
         ];
-        assert_eq!(report(&serde_json::from_value(summary).unwrap(), &query), expected.join("\n"));
+        assert_eq!(report(&serde_json::from_value(summary).unwrap(), &query, &SummaryOptions::default()), expected.join("\n"));
     }
 }

@@ -109,6 +109,23 @@ async fn summary_weights_and_sorts_accounts() {
     has_row(&["--by", "account.id", "--sort", "score"], "small 1 nps 1 0 -100 0=1");
 }
 
+#[tokio::test]
+async fn summary_names_the_responses_that_it_leaves_out() {
+    let survey = Survey::start(common().address_of(), &fresh("survey")).await;
+    for account in ["a", "b"] {
+        survey.respond(&survey.user(&fresh("user")).with("account.id", json!(account)), 2, &json!({"nps": 10})).await;
+    }
+    survey.respond(&survey.user(&fresh("user")), 2, &json!({"nps": 0})).await;
+    for (options, expected) in [
+        (&["--top", "1"][..], "responses with other values: 1"),
+        (&["--sort", "score"], "responses without a value: 1"),
+        (&["--sort", "score", "--top", "1"], "responses with other values or without a value: 2"),
+    ] {
+        let table = campaign(&[&["summary", survey.id.as_str(), "--by", "account.id"], options].concat(), READ_KEY).stdout;
+        assert!(table.lines().any(|line| line == expected), "{options:?}: {table}");
+    }
+}
+
 #[test]
 fn invalid_ranges_are_usage_errors() {
     for (options, cause) in [
