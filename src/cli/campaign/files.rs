@@ -87,6 +87,28 @@ fn read_file(id: String, path: PathBuf) -> anyhow::Result<CampaignFile> {
     Ok(CampaignFile { id, path, definition: to_raw_value(&fields)?, is_paused, has_ended })
 }
 
+/// Rejects a file that `export` has marked as ended or paused, because a PUT cannot keep either state.
+pub(super) fn reject_export_flags(path: &Path, definition: &RawValue) -> anyhow::Result<()> {
+    // The node reports a body that is not an object.
+    let Ok(fields) = serde_json::from_str::<BTreeMap<String, &RawValue>>(definition.get()) else { return Ok(()) };
+    let has_flag = |name: &str| fields.get(name).is_some_and(|value| value.get() == "true");
+    if has_flag("ended") {
+        bail!(
+            "{} has `\"ended\": true`, which `export` adds if the campaign has ended or was deleted; \
+             hint: remove that field to save the campaign anyway; `engage campaign end` ends a campaign",
+            path.display()
+        );
+    }
+    if has_flag("paused") {
+        bail!(
+            "{} has `\"paused\": true`, which `export` adds if the campaign is paused; \
+             hint: remove that field to save the campaign anyway; `engage campaign pause` pauses a campaign",
+            path.display()
+        );
+    }
+    Ok(())
+}
+
 /// Writes a campaign's file. That of a paused campaign starts with `"paused": true`.
 pub(super) fn write_definition(path: &Path, definition: &RawValue, is_paused: bool) -> anyhow::Result<()> {
     let mut text = indented(definition) + "\n";

@@ -9,6 +9,7 @@ use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Map, Value, json};
 
 use super::experiment::{ExperimentBody, ExperimentOptions};
+use super::files::reject_export_flags;
 use super::sync::if_found;
 use super::targeting::{Targeting, TargetingBody};
 use super::{OutputOptions, read_json};
@@ -190,7 +191,9 @@ impl Put {
 
     fn body(&self) -> anyhow::Result<Box<RawValue>> {
         if let Some(file) = &self.file {
-            return read_json(file);
+            let definition = read_json(file)?;
+            reject_export_flags(file, &definition)?;
+            return Ok(definition);
         }
         let engagement = Engagement {
             payload: self.payload.as_deref(),

@@ -211,6 +211,17 @@ fn file_of_an_ended_campaign_starts_nothing_elsewhere() {
 }
 
 #[test]
+fn put_explains_the_flags_that_export_adds() {
+    let node = dedicated(&[]);
+    for (flag, cause) in [("ended", "has ended or was deleted"), ("paused", "is paused")] {
+        let checkout = Checkout::with_news(1, json!({flag: true}));
+        let output = try_campaign(&node, &["put", "news", "--file", checkout.file("news").to_str().unwrap()]);
+        let is_explained = output.stderr.contains(cause) && output.stderr.contains("remove that field");
+        assert!(output.code == 1 && is_explained, "{flag}: {}", output.stderr);
+    }
+}
+
+#[test]
 fn export_writes_only_the_named_campaigns() {
     let (node, checkout) = (dedicated(&[]), Checkout::new());
     for id in ["news", "other"] {
