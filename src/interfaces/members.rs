@@ -101,6 +101,9 @@ pub enum MembershipError {
     /// A live node must be drained before it is removed.
     #[error("the node is alive and not drained; hint: drain it first")]
     NotDrained,
+    /// Only a node that has joined can be drained. Safe to retry.
+    #[error("the node has not finished joining; hint: try again in a second, or remove the node, which needs no drain yet")]
+    StillJoining,
     /// No other node could store the shards.
     #[error("this is the last node that can store the shards; hint: join another node first")]
     LastNode,

@@ -100,6 +100,9 @@ impl Directory {
     pub(crate) fn is_announced(&self, name: &str) -> bool {
         let state = self.parts.meta.state();
         let Some((node, member)) = state.named(name) else { return true };
+        if member.standing == MemberStatus::Joining {
+            return false;
+        }
         let run = if node == self.parts.me { Some(self.parts.run) } else { self.reports().nodes.get(&node).map(|peer| peer.about.run) };
         run.is_none_or(|run| run == member.run)
     }

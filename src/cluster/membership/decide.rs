@@ -21,7 +21,15 @@ pub(crate) async fn decide(directory: &Directory, log: &dyn MetaLog, request: Re
             Command::AddNode { introduction, settings, replaces: same_name.filter(|node| !directory.is_reachable(*node)) }
         }
         Request::SetProfile { node, profile } => Command::SetProfile { node, profile },
-        Request::Drain { name } => Command::Drain { node: named(&state, &name)? },
+        Request::Drain { name } => {
+            let node = named(&state, &name)?;
+            // A drain would end the join, after which an edge node can no longer record its role. The check is not in
+            // `MetaState::apply`, because replicas of 0.8.0 must reach the same state from the same log.
+            if state.standing(node) == Some(MemberStatus::Joining) {
+                return Err(DecisionError::StillJoining);
+            }
+            Command::Drain { node }
+        }
         Request::Remove { name } => {
             let Ok(node) = named(&state, &name) else { return was_removed(&state, &name) };
             let reach = if directory.is_reachable(node) { Reach::Reachable } else { Reach::Unreachable };

@@ -160,7 +160,7 @@ impl Membership {
                 Err(DecisionError::NotLeader { .. } | DecisionError::Unavailable | DecisionError::Unsupported) => {
                     tokio::time::sleep(PAUSE).await
                 }
-                Ok(_) | Err(DecisionError::UnknownName | DecisionError::WouldLoseMajority { .. }) => {
+                Ok(_) | Err(DecisionError::UnknownName | DecisionError::WouldLoseMajority { .. } | DecisionError::StillJoining) => {
                     return decision;
                 }
             }
@@ -216,7 +216,7 @@ impl Membership {
 
     /// See [`crate::interfaces::members::Members::drain`].
     pub(super) async fn drain_named(&self, name: &str) -> Result<(), MembershipError> {
-        // Announcing a restart ends any drain, so wait for a pending announcement before starting a new drain.
+        // Wait for a pending announcement: that of a restart ends any drain, and a joining node cannot be drained.
         let deadline = clock::monotonic() + SETTLE_TIMEOUT;
         while !self.parts.directory.is_announced(name) && clock::monotonic() < deadline {
             tokio::time::sleep(PAUSE).await;
@@ -243,6 +243,7 @@ fn to_result(decision: Decision) -> Result<(), MembershipError> {
         Ok(Reply::Refused(MetaRejection::LastNode { .. })) => Err(MembershipError::LastNode),
         Ok(Reply::Refused(MetaRejection::Unknown { .. })) | Err(DecisionError::UnknownName) => Err(MembershipError::Unknown),
         Err(DecisionError::WouldLoseMajority { shard }) => Err(MembershipError::WouldLoseMajority { shard }),
+        Err(DecisionError::StillJoining) => Err(MembershipError::StillJoining),
         Ok(Reply::Refused(_)) | Err(DecisionError::NotLeader { .. } | DecisionError::Unavailable | DecisionError::Unsupported) => {
             Err(MembershipError::Unavailable)
         }

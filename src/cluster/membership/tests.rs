@@ -10,7 +10,7 @@ use crate::cluster::membership::addresses::announce_moved_members;
 use crate::cluster::membership::wire::{JoinError, decode_join_response};
 use crate::cluster::meta::command::Command;
 use crate::cluster::meta::group::Meta;
-use crate::cluster::meta::{Difference, ShardPlacement};
+use crate::cluster::meta::{Difference, NodeProfile, ShardPlacement};
 use crate::cluster::testing::{FakeLocalReport, FakeMetaLog, Net, SHARDS, apply_to, directory, introduction, meta_of, settings, until};
 use crate::ledger::model::ids::{EdgeId, ShardId};
 
@@ -288,6 +288,30 @@ async fn drain_right_after_a_restart_is_kept() {
     cluster.nodes[1].announce(introduction("n2", 2), settings()).await.unwrap();
     draining.await.unwrap().unwrap();
     assert_eq!(cluster.meta.state().standing(NodeId(2)), Some(MemberStatus::Draining));
+}
+
+#[tokio::test(start_paused = true)]
+async fn drain_of_a_joining_edge_node_waits_for_its_role() {
+    let cluster = cluster(3);
+    let node = cluster.join_at(2, &request("n4")).await.unwrap().node;
+    let member = cluster.nodes[1].clone();
+    let draining = tokio::spawn(async move { member.drain_named("n4").await });
+    tokio::time::sleep(Duration::from_millis(20)).await;
+    let profile = NodeProfile { zone: None, is_edge: true };
+    assert_eq!(cluster.nodes[0].request(Request::SetProfile { node, profile }).await, Ok(Reply::Done));
+    let _ = apply_to(&cluster.meta, Command::Announce { node, introduction: introduction("n4", 1), settings: settings() });
+    draining.await.unwrap().unwrap();
+    assert_eq!(cluster.meta.state().standing(node), Some(MemberStatus::Draining));
+    assert!(cluster.meta.state().profile(node).is_edge);
+}
+
+#[tokio::test(start_paused = true)]
+async fn node_that_never_finishes_joining_is_removed_without_a_drain() {
+    let cluster = cluster(3);
+    let node = cluster.join_at(2, &request("n4")).await.unwrap().node;
+    assert_eq!(cluster.nodes[1].drain_named("n4").await, Err(MembershipError::StillJoining));
+    cluster.nodes[1].remove_named("n4").await.unwrap();
+    assert_eq!(cluster.meta.state().standing(node), Some(MemberStatus::Removed));
 }
 
 #[tokio::test(start_paused = true)]

@@ -132,4 +132,7 @@ pub(crate) enum DecisionError {
     /// From a leader of 0.8.0 that does not know every member's version yet.
     #[error("a member has not been reached yet")]
     Unsupported,
+    /// A node of 0.8.0 cannot decode this, and handles it like [`DecisionError::Unavailable`].
+    #[error("the node has not finished joining")]
+    StillJoining,
 }

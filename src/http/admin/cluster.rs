@@ -275,7 +275,7 @@ fn to_problem(name: &str, error: MembershipError) -> Problem {
         MembershipError::NotDrained => Code::NotDrained,
         MembershipError::LastNode => Code::LastNode,
         MembershipError::WouldLoseMajority { .. } => Code::LosesMajority,
-        MembershipError::Unavailable => Code::Unavailable,
+        MembershipError::StillJoining | MembershipError::Unavailable => Code::Unavailable,
     };
     Problem::new(code, format!("node {name}: {error}"))
 }
