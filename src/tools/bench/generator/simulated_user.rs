@@ -156,6 +156,8 @@ impl SimulatedUser {
     }
 
     /// Reads and handles the available messages. Returns whether they included `caught_up`.
+    ///
+    /// It must not wait after the read, because [`SimulatedUser::run`] cancels it whenever an exchange is due.
     async fn receive(&mut self, socket: &mut Socket) -> io::Result<bool> {
         let mut actions = Vec::new();
         let mut is_caught_up = false;
@@ -175,12 +177,12 @@ impl SimulatedUser {
             })
             .await?;
         for action in actions {
-            self.perform(action, socket).await?;
+            self.perform(action, socket)?;
         }
         Ok(is_caught_up)
     }
 
-    async fn perform(&mut self, action: Action, socket: &Socket) -> io::Result<()> {
+    fn perform(&mut self, action: Action, socket: &mut Socket) -> io::Result<()> {
         match action {
             Action::Ack { exchange, window } => {
                 if let Some(intended) = self.begun.borrow().get(&exchange) {
@@ -193,7 +195,7 @@ impl SimulatedUser {
                 }
                 let ack = body::ack(&body::id(exchange), &window);
                 self.held.insert(exchange, window);
-                socket.send(&ack).await
+                socket.start_send(&ack)
             }
             Action::Confirmed(exchange) => {
                 self.held.remove(&exchange);
@@ -207,7 +209,7 @@ impl SimulatedUser {
                 }
                 Ok(())
             }
-            Action::AckCampaign { window } => socket.send(&body::ack(campaign::ACKED_ID, &window)).await,
+            Action::AckCampaign { window } => socket.start_send(&body::ack(campaign::ACKED_ID, &window)),
             Action::ReachedByCampaign => {
                 if !std::mem::replace(&mut self.is_reached, true) {
                     self.context.reached();

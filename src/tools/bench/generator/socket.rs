@@ -23,6 +23,9 @@ pub(crate) struct Socket {
     stream: TcpStream,
     /// Bytes of an incomplete frame.
     rest: Vec<u8>,
+    /// Bytes that the stream has not accepted yet. They are kept here so that a cancelled call loses none. Nothing more
+    /// is read until they are written, which limits their size.
+    unsent: Vec<u8>,
 }
 
 impl Socket {
@@ -31,12 +34,12 @@ impl Socket {
     pub(crate) async fn open(address: SocketAddr, number: usize) -> io::Result<Socket> {
         let stream = connect(address, number).await?;
         stream.set_nodelay(true)?;
-        let mut socket = Socket { stream, rest: Vec::new() };
         let upgrade = format!(
             "GET /v1/connect HTTP/1.1\r\nHost: {address}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n\
              Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Protocol: engage.v1.json\r\n\r\n"
         );
-        socket.write(upgrade.as_bytes()).await?;
+        let mut socket = Socket { stream, rest: Vec::new(), unsent: upgrade.into_bytes() };
+        socket.flush().await?;
         let end = loop {
             if let Some(at) = socket.rest.windows(4).position(|four| four == b"\r\n\r\n") {
                 break at + 4;
@@ -54,16 +57,23 @@ impl Socket {
     }
 
     /// Sends one message.
-    pub(crate) async fn send(&self, text: &str) -> io::Result<()> {
-        let mut frame = Vec::with_capacity(text.len() + frames::HEAD_BYTES);
-        frames::write_text(&mut frame, text);
-        self.write(&frame).await
+    pub(crate) async fn send(&mut self, text: &str) -> io::Result<()> {
+        self.start_send(text)?;
+        self.flush().await
     }
 
-    /// Waits for text frames and passes each to `take`. Responds to pings. Cancelling while it waits for data is safe.
+    /// Sends as much of a message as the stream accepts without waiting. The next read or send writes the rest.
+    pub(crate) fn start_send(&mut self, text: &str) -> io::Result<()> {
+        self.unsent.reserve(text.len() + frames::HEAD_BYTES);
+        frames::write_text(&mut self.unsent, text);
+        self.try_flush()
+    }
+
+    /// Waits for text frames and passes each to `take`. Responds to pings.
+    ///
+    /// Cancelling is safe, because it never waits after it has called `take`.
     pub(crate) async fn read(&mut self, mut take: impl FnMut(&str)) -> io::Result<()> {
         loop {
-            let mut pongs = Vec::new();
             let mut at = 0;
             let mut is_any = false;
             while let Some((frame, length)) = frames::first(&self.rest[at..])? {
@@ -72,7 +82,7 @@ impl Socket {
                         is_any = true;
                         take(text);
                     }
-                    Frame::Ping(payload) => frames::write_pong(&mut pongs, payload),
+                    Frame::Ping(payload) => frames::write_pong(&mut self.unsent, payload),
                     Frame::Close(code) => return Err(closed(code)),
                     Frame::Bytes(_) | Frame::Other => {}
                 }
@@ -83,21 +93,18 @@ impl Socket {
                 // Free the buffer so that an idle socket holds no memory.
                 self.rest = Vec::new();
             }
-            if !pongs.is_empty() {
-                self.write(&pongs).await?;
-            }
             if is_any {
-                return Ok(());
+                return self.try_flush();
             }
+            self.flush().await?;
             self.fill().await?;
         }
     }
 
     /// Sends a Close frame and waits for the node's response.
     pub(crate) async fn close(mut self) -> io::Result<()> {
-        let mut frame = Vec::new();
-        frames::write_close(&mut frame);
-        self.write(&frame).await?;
+        frames::write_close(&mut self.unsent);
+        self.flush().await?;
         self.fill().await
     }
 
@@ -118,14 +125,27 @@ impl Socket {
         }
     }
 
-    async fn write(&self, mut bytes: &[u8]) -> io::Result<()> {
-        while !bytes.is_empty() {
-            match self.stream.try_write(bytes) {
-                Ok(count) => bytes = &bytes[count..],
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => self.stream.writable().await?,
-                Err(error) => return Err(error),
-            }
+    async fn flush(&mut self) -> io::Result<()> {
+        self.try_flush()?;
+        while !self.unsent.is_empty() {
+            self.stream.writable().await?;
+            self.try_flush()?;
         }
+        Ok(())
+    }
+
+    /// Writes the unsent bytes that the stream accepts without waiting.
+    fn try_flush(&mut self) -> io::Result<()> {
+        while !self.unsent.is_empty() {
+            let count = match self.stream.try_write(&self.unsent) {
+                Ok(count) => count,
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(()),
+                Err(error) => return Err(error),
+            };
+            self.unsent.drain(..count);
+        }
+        // Free the buffer so that an idle socket holds no memory.
+        self.unsent = Vec::new();
         Ok(())
     }
 }
@@ -146,5 +166,44 @@ pub(crate) async fn connect(address: SocketAddr, number: usize) -> io::Result<Tc
             socket.connect(address).await
         }
         _ => TcpStream::connect(address).await,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt as _;
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
+    use super::*;
+
+    const PING: &[u8] = &[0x89, 0];
+    const TEXT: &[u8] = &[0x81, 1, b'a'];
+
+    #[tokio::test]
+    async fn cancelled_read_loses_nothing_under_backpressure() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let (mut node, _) = listener.accept().await.unwrap();
+        let mut socket = Socket { stream, rest: [PING, TEXT].concat(), unsent: Vec::new() };
+        let message = "x".repeat(60_000);
+        let mut expected = Vec::new();
+        while socket.unsent.is_empty() {
+            socket.start_send(&message).unwrap();
+            frames::write_text(&mut expected, &message);
+        }
+        frames::write_pong(&mut expected, &[]);
+
+        let mut text_count = 0;
+        socket.read(|_| text_count += 1).now_or_never().expect("a read does not wait for its pong after a message").unwrap();
+        assert!(socket.read(|_| text_count += 1).now_or_never().is_none());
+
+        let mut received = vec![0; expected.len()];
+        let respond = async {
+            node.read_exact(&mut received).await?;
+            node.write_all(TEXT).await
+        };
+        tokio::try_join!(socket.read(|_| text_count += 1), respond).unwrap();
+        assert_eq!(text_count, 2);
+        assert!(received == expected, "the node must get every frame whole and in order");
     }
 }
