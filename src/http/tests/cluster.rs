@@ -107,6 +107,7 @@ async fn rejected_membership_change_has_reason_and_hint() {
         (MembershipError::NotDrained, 409, "not_drained", "hint: drain it first"),
         (MembershipError::LastNode, 409, "last_node", "hint: join another node first"),
         (MembershipError::WouldLoseMajority { shard: ShardId(5) }, 409, "loses_majority", "shard 5"),
+        (MembershipError::StillJoining, 503, "unavailable", "has not finished joining"),
         (MembershipError::Unavailable, 503, "unavailable", "hint: try again"),
     ];
     for (error, status, code, expected) in cases {
