@@ -77,12 +77,12 @@ export function createTokenChoice({ now, setTimeout, clearTimeout }: Found, host
   const differs = (claims: string | undefined): boolean => current !== undefined && claims !== undefined && claims !== current;
 
   /** A hidden tab starts no switch, unless its app has announced one. */
-  const isSwitchWanted = (): boolean => {
+  const needsSwitch = (): boolean => {
     const tab = tabInUse();
     return differs(tab?.claims) && (!!tab?.visible || tab?.claims === UNKNOWN_CLAIMS);
   };
 
-  const isSwitching = (): boolean => !!chosen || isSwitchWanted();
+  const isSwitching = (): boolean => !!chosen || needsSwitch();
 
   const holdsAnswers = (key: Key): boolean => heldKeys.has(keyOf(key));
 
@@ -142,9 +142,9 @@ export function createTokenChoice({ now, setTimeout, clearTimeout }: Found, host
     const tab = tabInUse();
     // The previous leader may only be loading its next page, so a hidden successor waits for a tab with those claims.
     const inherited = current === undefined && !tab?.visible ? host.inheritedClaims() : undefined;
-    const wanted = inherited ?? tab?.claims;
-    if (wanted === undefined || wanted === lastingClaimsOf(token)) choose(token);
-    else if (tab?.claims === wanted) askTabInUse();
+    const targetClaims = inherited ?? tab?.claims;
+    if (targetClaims === undefined || targetClaims === lastingClaimsOf(token)) choose(token);
+    else if (tab?.claims === targetClaims) askTabInUse();
     else if (timer === undefined) startTimer();
   };
 
@@ -182,7 +182,7 @@ export function createTokenChoice({ now, setTimeout, clearTimeout }: Found, host
       const isOpen = currentLine().phase() === "open";
       if (proposed) considerProposed(proposed);
       else if (isOpen && chosen) sendChosen();
-      else if (isOpen && isSwitchWanted()) askTabInUse();
+      else if (isOpen && needsSwitch()) askTabInUse();
       if (!isSwitching()) heldKeys.clear();
       if (!isSwitching() && currentScreen().isVisible()) hasForeignOffer = false;
       if (wasSwitching === isSwitching()) return;
