@@ -2,23 +2,16 @@
  * S6: the tab in use never depends on a hidden one.
  */
 import assert from "node:assert/strict";
-import { afterEach, beforeEach, describe, test } from "node:test";
-import { Browser, freezable, mortal, store, type Tab } from "./lib/browser.ts";
+import { describe, test } from "node:test";
+import { freezable, mortal, store, type Tab } from "./lib/browser.ts";
 import type { Environment, Options } from "../src/types.ts";
-import { type Client, outcome, World } from "./lib/setup.ts";
+import { browser, resetBrowser, world } from "./lib/fixture.ts";
+import { type Client, outcome } from "./lib/setup.ts";
 
 type Page = Client & { readonly tab: Tab; readonly hellos: unknown[] };
 
 const S6_MS = 5_000;
 const survey = { id: "nps", steps: 3 };
-
-let world: World;
-let browser: Browser;
-beforeEach(() => {
-  world = new World();
-  browser = new Browser(world.clock, world.environment);
-});
-afterEach(() => world.end());
 
 function open(options: Partial<Options> = {}): Promise<Page> {
   const tab = browser.open();
@@ -293,7 +286,7 @@ describe("no tab takes over", () => {
   });
 
   test("without Web Locks, where a frozen tab delays no new delivery", async () => {
-    browser = new Browser(world.clock, world.environment, { locks: false });
+    resetBrowser({ locks: false });
     const [hidden, used] = await openBehind();
     hidden.tab.freezeLikeChromium();
     world.server.publish("ann", survey);

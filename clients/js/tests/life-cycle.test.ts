@@ -2,23 +2,19 @@
  * Pages in the back/forward cache, and the moment from which an answer cannot be lost.
  */
 import assert from "node:assert/strict";
-import { afterEach, beforeEach, describe, test } from "node:test";
+import { beforeEach, describe, test } from "node:test";
 import type { Options } from "@engage/client";
-import { Browser, type Tab } from "./lib/browser.ts";
-import { type Client, outcome, World } from "./lib/setup.ts";
+import type { Tab } from "./lib/browser.ts";
+import { browser, world } from "./lib/fixture.ts";
+import { type Client, outcome } from "./lib/setup.ts";
 
 const ANSWERS = { score: 9 };
 
-let world: World;
-let browser: Browser;
 let isOnline: boolean;
 beforeEach(() => {
-  world = new World();
-  browser = new Browser(world.clock, world.environment);
   isOnline = true;
   world.server.publish("ann", { id: "nps", steps: 3 });
 });
-afterEach(() => world.end());
 
 type Page = Client & { readonly tab: Tab };
 

@@ -2,21 +2,16 @@
  * `request`: results, ordering, retries and tabs.
  */
 import assert from "node:assert/strict";
-import { afterEach, beforeEach, describe, test } from "node:test";
+import { beforeEach, describe, test } from "node:test";
 import type { Engage, Options } from "@engage/client";
 import { FakeServer } from "@engage/client/testing";
-import { Browser } from "./lib/browser.ts";
-import { outcome, World } from "./lib/setup.ts";
+import { browser, world } from "./lib/fixture.ts";
+import { outcome } from "./lib/setup.ts";
 
-let world: World;
-let browser: Browser;
 beforeEach(() => {
-  world = new World();
-  browser = new Browser(world.clock, world.environment);
   world.server.addCampaign({ id: "feedback", steps: 2, on_request: "repeat" });
   world.server.addCampaign({ id: "nps", steps: 2, on_request: "once" });
 });
-afterEach(() => world.end());
 
 async function openTab(options: Partial<Options> = {}) {
   const tab = browser.open();

@@ -2,18 +2,11 @@
  * Tabs of one browser as one device: who connects, who shows, and what happens when a tab goes.
  */
 import assert from "node:assert/strict";
-import { afterEach, beforeEach, describe, test } from "node:test";
-import { Browser, mortal, type Tab } from "./lib/browser.ts";
+import { beforeEach, describe, test } from "node:test";
+import { mortal, type Tab } from "./lib/browser.ts";
 import type { Environment, Options } from "../src/types.ts";
-import { type Client, outcome, World } from "./lib/setup.ts";
-
-let world: World;
-let browser: Browser;
-beforeEach(() => {
-  world = new World();
-  browser = new Browser(world.clock, world.environment);
-});
-afterEach(() => world.end());
+import { browser, resetBrowser, world } from "./lib/fixture.ts";
+import { type Client, outcome } from "./lib/setup.ts";
 
 const survey = { id: "nps", steps: 3 };
 
@@ -667,7 +660,7 @@ describe("found by the random walk", () => {
 
 describe("without Web Locks", () => {
   beforeEach(() => {
-    browser = new Browser(world.clock, world.environment, { locks: false });
+    resetBrowser({ locks: false });
   });
 
   test("each tab is a device of its own, so that none replaces another", async () => {
@@ -694,7 +687,7 @@ describe("without Web Locks", () => {
   });
 
   test("each tab connects also where the browser has them and gives none", async () => {
-    browser = new Browser(world.clock, world.environment, { locks: "forbidden" });
+    resetBrowser({ locks: "forbidden" });
     const [one, two] = [await open().open(), await open().open()];
     assert.notEqual(one.engage.device, two.engage.device);
     assert.equal(world.server.connections.length, 2);

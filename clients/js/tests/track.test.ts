@@ -2,21 +2,14 @@
  * `track`: persistence, deduplication, tabs, limits and pacing.
  */
 import assert from "node:assert/strict";
-import { afterEach, beforeEach, describe, test } from "node:test";
+import { describe, test } from "node:test";
 import type { Engage, Options } from "@engage/client";
 import { trackPageEvents } from "../src/ui/page-events.ts";
-import { Browser, store, type Tab } from "./lib/browser.ts";
-import { outcome, World } from "./lib/setup.ts";
+import { store, type Tab } from "./lib/browser.ts";
+import { browser, world } from "./lib/fixture.ts";
+import { outcome } from "./lib/setup.ts";
 
 const HOUR_MS = 3_600_000;
-
-let world: World;
-let browser: Browser;
-beforeEach(() => {
-  world = new World();
-  browser = new Browser(world.clock, world.environment);
-});
-afterEach(() => world.end());
 
 const names = (user = "ann"): string[] => world.server.events(user).map(({ event }) => event);
 

@@ -2,20 +2,13 @@
  * A user who switches between workspaces, in one tab or across tabs. The token's tags name the workspace.
  */
 import assert from "node:assert/strict";
-import { afterEach, beforeEach, describe, test } from "node:test";
+import { describe, test } from "node:test";
 import type { ViewClient } from "../src/deliveries/for-views.ts";
 import { claimsOf } from "../src/protocol/token.ts";
 import type { Options, TokenReason } from "../src/types.ts";
-import { Browser, type Tab } from "./lib/browser.ts";
-import { type Client, outcome, World } from "./lib/setup.ts";
-
-let world: World;
-let browser: Browser;
-beforeEach(() => {
-  world = new World();
-  browser = new Browser(world.clock, world.environment);
-});
-afterEach(() => world.end());
+import type { Tab } from "./lib/browser.ts";
+import { browser, world } from "./lib/fixture.ts";
+import { type Client, outcome } from "./lib/setup.ts";
 
 const LIFE_MS = 600_000;
 let tokenCount = 0;
