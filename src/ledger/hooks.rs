@@ -8,7 +8,6 @@ use super::features::{
     requests, rounds, survey_answers, targeting, test_delivery, triggers, unfinished, visitors,
 };
 use super::model::effect::Offer;
-use super::model::engagement::SettleOn;
 use super::model::reply::Confirm;
 use super::model::{Ack, Attach, DeviceId, EngagementId, LedgerTime, Payload, State};
 use super::outcomes::outcome::Reason;
@@ -93,7 +92,7 @@ pub(super) fn on_max_offers(user: &mut User, context: &Context<'_>, index: usize
 
 pub(super) fn personalize_offer(user: &User, context: &Context<'_>, delivery: &Delivery, device: &DeviceId, offer: &mut Offer) {
     offer.values = personal_values(user, context, delivery, user.tags_of_id(device));
-    offer.follows_tags = offer.settle_on == SettleOn::Shown && device_tags::view_depends_on_tags(user, context, delivery, device);
+    offer.follows_tags = device_tags::view_depends_on_tags(user, context, delivery, device);
     offer.data =
         checklists::with_missing_ticks(user, context, delivery, delivery.data()).or_else(|| data_for_device(context, delivery, device));
     if let Some(payload) = without_ended_items(user, context, delivery) {

@@ -110,7 +110,7 @@ pub struct Offer {
     /// Set for a campaign that visitors get.
     #[serde(default)]
     pub round: Option<Round>,
-    /// Whether the device must remove the view when its tags change. The ledger cannot, because showing settles it.
+    /// Whether the view depends on the device's tags. Once it has settled, only the device can remove it when they change.
     #[serde(default)]
     pub follows_tags: bool,
 }

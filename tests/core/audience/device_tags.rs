@@ -273,7 +273,7 @@ fn each_device_gets_its_own_values_in_offers_and_edits() {
 }
 
 #[test]
-fn offer_that_settles_when_shown_reports_whether_it_uses_tags() {
+fn offer_reports_whether_it_uses_tags() {
     let by_attribute = matching(&json!({"seats": 1}));
     for (spec, expected) in [(for_pro(), true), (personalised(nps()), true), (nps(), false), (by_attribute, false)] {
         for settle_on in [SettleOn::Shown, SettleOn::Completed] {
@@ -284,7 +284,7 @@ fn offer_that_settles_when_shown_reports_whether_it_uses_tags() {
             let effects = harness.apply(Command::Attach { user: harness.user.clone(), attach }).effects;
             let flag =
                 effects.iter().find_map(|effect| if let Action::Offer(offer) = &effect.action { Some(offer.follows_tags) } else { None });
-            assert_eq!(flag, Some(expected && settle_on == SettleOn::Shown));
+            assert_eq!(flag, Some(expected));
         }
     }
 }

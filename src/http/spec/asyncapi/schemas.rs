@@ -257,7 +257,7 @@ fn offer() -> Value {
         "test": {"type": "boolean", "description": "Present and `true` if this is a test of a campaign."},
         "requested": {"type": "boolean", "description": "Present and `true` if the user has just requested this delivery on this device. The client then ignores the payload's `where`."},
         "capped": {"type": "boolean", "description": "Present and `true` if the offer counts towards the global cap. A client that does not show it immediately should defer it."},
-        "follows_tags": {"type": "boolean", "description": "Present and `true` if the offer settles when it is shown, and depends on the token's tags. The client should remove the view when those change."},
+        "follows_tags": {"type": "boolean", "description": "Present and `true` if the offer depends on the token's tags. If those change after it has settled, the client should remove the view."},
         "round": {"type": "string", "description": "Opaque ID of the campaign's round, which changes with `again`. Absent unless visitors get the campaign."},
         "repeats_after_ms": {"type": "integer", "minimum": 1, "description": "With `round`: the time after settling at which the campaign repeats. Absent if it does not repeat."},
         "ends_in_ms": {"type": "integer", "minimum": 0, "description": "Time until a banner, toast or modal must leave the screen, even if it has settled."},
