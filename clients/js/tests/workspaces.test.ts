@@ -4,7 +4,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { ViewClient } from "../src/deliveries/for-views.ts";
+import type { Engagement } from "../src/fake/records.ts";
 import { claimsOf } from "../src/protocol/token.ts";
+import type { Revised } from "../src/protocol/wire.ts";
 import type { Options, TokenReason } from "../src/types.ts";
 import type { Tab } from "./lib/browser.ts";
 import { browser, world } from "./lib/fixture.ts";
@@ -207,6 +209,69 @@ describe("refreshToken", () => {
     world.server.publish("ann", { id: "all" });
     await client.offered("all");
     assert.deepEqual(received("token"), []);
+  });
+});
+
+describe("a connection that drops as the server replaces a view", () => {
+  const titled = (title: string, kind = "survey") => ({ kind, title });
+
+  /** Shows a view that both workspaces match. Like a campaign's, its payload has a revision. */
+  async function showView(engagement: Partial<Engagement> = {}, kind?: string) {
+    const app = await open("acme");
+    world.server.publish("ann", { id: "trial", steps: 2, match: { role: "admin" }, ...engagement });
+    world.server.update("ann", "trial", titled("acme", kind));
+    const view = await app.client.offered("trial");
+    await world.clock.pass(1000);
+    return { app, view };
+  }
+
+  /** The server applies the next token and has new values for the view, but its `withdraw` and `offer` are lost. */
+  async function switchAndDrop(app: App & { client: Client }, payload: unknown): Promise<void> {
+    app.workspace = "bigco";
+    app.client.engage.refreshToken();
+    await world.until(() => workspaces().includes("bigco"));
+    Object.assign(world.server.delivery("ann", "trial")?.engagement as object, { payload });
+    world.server.cut();
+    await world.clock.pass(5000);
+    assert.ok(app.client.isOpen);
+  }
+
+  const openRevisions = (): unknown[] => (world.heard("hello").at(-1) as { open: Revised[] }).open.map(({ revision }) => revision);
+
+  test("leaves the view with the current values", async () => {
+    const { app, view } = await showView();
+    await switchAndDrop(app, titled("bigco"));
+    assert.deepEqual(app.client.engage.deliveries.map(({ payload }) => payload), [titled("bigco")]);
+    void view.step(1, { score: 9 });
+    await world.until(() => world.heard("ack").length);
+    assert.equal(world.heard("ack")[0]?.revision, 1);
+  });
+
+  test("leaves a checklist with the current values and its ticks", async () => {
+    const { app, view } = await showView({}, "engage.checklist");
+    void view.draft({ invite: true });
+    await switchAndDrop(app, titled("bigco", "engage.checklist"));
+    assert.deepEqual([view.payload, view.data], [titled("bigco", "engage.checklist"), { invite: true }]);
+  });
+
+  test("does not redraw a view whose values are the same", async () => {
+    const { app } = await showView();
+    app.client.told.length = 0;
+    await switchAndDrop(app, titled("acme"));
+    assert.deepEqual(app.client.told.filter((line) => line.includes("trial")), []);
+  });
+
+  test("does not change a begun view", async () => {
+    const { app, view } = await showView();
+    void view.draft({ score: 9 });
+    await switchAndDrop(app, titled("bigco"));
+    assert.deepEqual([view.payload, openRevisions()], [titled("acme"), [1]]);
+  });
+
+  test("does not ask again for a view that does not depend on tags", async () => {
+    const { app } = await showView({ match: undefined });
+    await switchAndDrop(app, titled("acme"));
+    assert.deepEqual(openRevisions(), [1]);
   });
 });
 

@@ -6,7 +6,7 @@ import type { Deadlines, ViewDelivery } from "./for-views.ts";
 import { failure, quiet } from "../platform/error.ts";
 import type { Word } from "../protocol/outbox.ts";
 import type { Confirmed, Delivery, DeliveryEvents, WithdrawReason } from "../types.ts";
-import { advanced, afterConfirm, changed, type ConfirmedMessage, DATA_MAX_BYTES, type OfferMessage, type ProgressMessage, sizeOf, type UpdateMessage } from "../protocol/wire.ts";
+import { advanced, afterConfirm, changed, type ConfirmedMessage, DATA_MAX_BYTES, isBegun, type OfferMessage, type ProgressMessage, sizeOf, type UpdateMessage } from "../protocol/wire.ts";
 import { confirmedOf, offeredOf } from "../protocol/words.ts";
 
 /** What a delivery needs of the page that shows it. */
@@ -56,9 +56,6 @@ const CLOSING_MS = 2000;
 
 type Changing = { -readonly [Name in keyof ViewDelivery]: ViewDelivery[Name] };
 
-/** A tour with `record_stops` has data from its first showing on, which is no input of the user. */
-const hasAnswers = (data: unknown): boolean => data !== null && Object.keys(Object(data)).join() !== "$stops";
-
 export function createDelivery(message: OfferMessage, shower: Shower): Shown {
   const { id, window, step, steps, settle_on } = message;
   const abort = new AbortController();
@@ -76,7 +73,7 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
     Object.assign(delivery, offeredOf((message = next)));
   };
 
-  const hasInput = (): boolean => isStarted || message.step > 1 || hasAnswers(message.data);
+  const hasInput = (): boolean => isStarted || isBegun(message);
 
   /** Over a stream, answers and news come on two ways, and the older may be the later. */
   const reach = (step: number): void => void (delivery.confirmed = Math.max(step, delivery.confirmed));

@@ -5,7 +5,7 @@ import type { Visibility } from "./attention.ts";
 import type { DeviceEvents } from "./device-types.ts";
 import { createNoticeFilter, type NoticeFilter } from "./notices.ts";
 import { isDismissal, type Outbox, type Word } from "../protocol/outbox.ts";
-import { advanced, afterConfirm, changed, type ConfirmedMessage, type DeferMessage, type Key, KEYS_MAX, keyOf, type OfferMessage, type ProgressMessage, type Revised, type UpdateMessage } from "../protocol/wire.ts";
+import { advanced, afterConfirm, changed, type ConfirmedMessage, type DeferMessage, followsTags, type Key, KEYS_MAX, keyOf, type OfferMessage, type ProgressMessage, type Revised, type UpdateMessage } from "../protocol/wire.ts";
 
 interface Held {
   /** As offered, with the progress confirmed since, and the newest payload. */
@@ -108,7 +108,8 @@ export function createScreen(outbox: Outbox, tell: DeviceEvents["tell"]): Screen
       [...held.values()]
         .sort((one, other) => +!!one.request - +!!other.request || +!!other.offer.requested - +!!one.offer.requested)
         .slice(0, KEYS_MAX)
-        .map(({ offer: { id, window, revision } }) => ({ id, window, revision })),
+        // A replacement after a change of tags may have been lost. Without a revision, the server sends the payload again.
+        .map(({ offer }) => ({ id: offer.id, window: offer.window, revision: followsTags(offer) ? undefined : offer.revision })),
     setTabState(tab, waiting, requests) {
       for (const [key, known] of held) {
         if (known.tab !== tab) continue;

@@ -22,6 +22,7 @@ export const offerOf = ({ id, window, engagement, revision, offers, step, steps,
   // A node leaves out a revision that is 0.
   revision: revision || undefined,
   requested,
+  follows_tags: (engagement.match && !requested && step === 0 && data === null) || undefined,
   priority: engagement.priority ?? 0,
   urgent: (engagement.priority === 100 && lifeOf(engagement) <= URGENT_MAX_MS) || undefined,
   expires_in_ms: lifeOf(engagement),

@@ -38,7 +38,7 @@ export interface OfferMessage extends Revised {
   readonly urgent?: boolean;
   /** The global cap applies, and counts the offer unless it is deferred. */
   readonly capped?: boolean;
-  /** It settles when it is shown, and must then leave the screen if the token's tags change. */
+  /** Its audience or text uses the token's tags. Once it has settled, the client must remove it if those change. */
   readonly follows_tags?: boolean;
   readonly round?: string;
   readonly repeats_after_ms?: number;
@@ -213,11 +213,22 @@ export const advanced = (offer: OfferMessage, step: number, data: unknown): Offe
 export const afterConfirm = (offer: OfferMessage, { step, data, isOverruled }: ConfirmedMessage): OfferMessage =>
   isOverruled ? { ...offer, step: step + 1 } : advanced(offer, step, data);
 
+/** Whether the user has answered or finished anything. A tour with `record_stops` has data from its first showing on. */
+export const isBegun = ({ step, data }: OfferMessage): boolean => step > 1 || (data !== null && Object.keys(Object(data)).join() !== "$stops");
+
+/** Whether other tags would change the payload under the same revision. A checklist follows the tags even with ticks. */
+export const followsTags = (offer: OfferMessage): boolean =>
+  !!offer.follows_tags && !offer.requested && (!isBegun(offer) || (offer.payload as { kind?: unknown } | null)?.kind === "engage.checklist");
+
+const isNewPayload = (offer: OfferMessage, { revision = 0, payload }: UpdateMessage): boolean =>
+  revision > (offer.revision ?? 0) ||
+  (revision === offer.revision && followsTags(offer) && JSON.stringify(payload) !== JSON.stringify(offer.payload));
+
 /** An offer with what the server says of it now; the same one, if that is no news. */
 export const changed = (offer: OfferMessage, message: ProgressMessage | UpdateMessage): OfferMessage =>
   message.type === "progress"
     ? advanced(offer, message.step, message.data)
-    : (message.revision ?? 0) > (offer.revision ?? 0)
+    : isNewPayload(offer, message)
       ? // The new revision may have a group.
         { ...offer, payload: message.payload, revision: message.revision, resume: offer.resume && "after_grant" }
       : offer;
