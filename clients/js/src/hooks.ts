@@ -77,7 +77,7 @@ function mayAppear(engage: ViewClient, delivery: ViewDelivery): boolean {
   if (!engage.freshness) return true;
   const isCurrent = engage.state.name === "open" && engage.freshness() === "confirmed";
   const hasTime = delivery.resumed || (delivery.deadlines?.().opensWithinMs ?? Infinity) > 0;
-  return isCurrent && hasTime && engage.isVisible();
+  return isCurrent && hasTime && engage.isVisible() && !engage.awaitsToken?.(delivery);
 }
 
 /** The deliveries that `useDelivery` has returned. They stay on screen without a connection. */

@@ -33,7 +33,7 @@ const END_CHECK_MAX_MS = 60_000;
 export const connect: Connect = (options) => {
   const environment = findEnvironment(options.environment);
   const { setTimeout, clearTimeout, now, random } = environment;
-  const { answerGate } = options as OwnerOptions;
+  const { answerGate, awaitsCheck } = options as OwnerOptions;
   const { on, has, emit } = createEmitter<Events>();
   /** On the screen, by key. */
   const screen = new Map<string, Shown>();
@@ -52,6 +52,7 @@ export const connect: Connect = (options) => {
   let isResting: boolean | undefined;
   /** The device is about to send this tab's token, so the server may yet withdraw a delivery that waits. */
   let isSwitching = false;
+  let deviceClaims: string | undefined;
   const serverClock = createServerClock(environment);
   const page = createPage(environment, options.visible ?? "page", {
     onReport: (fields) => tabs?.post({ ...presence(), ...fields }),
@@ -210,9 +211,21 @@ export const connect: Connect = (options) => {
   const isAccepted = (delivery: Delivery): boolean =>
     !usesCap(delivery) || has("offer", ({ accepts }: ViewListener) => accepts?.(delivery.payload) ?? true);
 
+  const hasOtherClaims = (): boolean => !!deviceClaims && deviceClaims !== (tabs?.token.claims() ?? deviceClaims);
+
+  const onChecked = (): void => {
+    emit("change");
+    show();
+  };
+
+  /** A follower tab has its new claims before the device reports the switch. */
+  const awaitsToken = (view: Pick<ViewDelivery, "follows_tags">, recheck = onChecked): boolean =>
+    !!view.follows_tags && (awaitsCheck?.(recheck) || hasOtherClaims());
+
   /** The most important of what waits and belongs here now. */
   const next = (): Shown | undefined => {
     for (const [key, message] of [...queue].sort(([, one], [, other]) => +!!other.requested - +!!one.requested || other.priority - one.priority)) {
+      if (awaitsToken(message)) continue;
       const shown: Shown = createDelivery(message, {
         say(word, onSaved) {
           recordProgress(environment, message, word);
@@ -319,7 +332,8 @@ export const connect: Connect = (options) => {
   const status = (next: Status): void => {
     removeOutdated();
     isResting = !page.update(next) || next.isResting;
-    isSwitching = next.isResting && !!next.claims && next.claims !== (tabs?.token.claims() ?? next.claims);
+    deviceClaims = next.claims;
+    isSwitching = next.isResting && hasOtherClaims();
     if (next.serverAheadMs !== undefined) serverClock.set(now() + next.serverAheadMs);
     setState(next);
   };
@@ -403,6 +417,7 @@ export const connect: Connect = (options) => {
       };
     },
     allows,
+    awaitsToken,
     noteInput: page.noteInput,
     freshness() {
       const current = page.freshness();

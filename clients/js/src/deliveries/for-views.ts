@@ -16,6 +16,7 @@ export interface Deadlines {
 }
 
 export interface ViewDelivery extends Delivery {
+  readonly follows_tags?: boolean;
   deadlines?(): Deadlines;
   /** Whether the user has typed, selected or answered anything. */
   hasInput?(): boolean;
@@ -40,6 +41,8 @@ export interface AnswerGate {
 /** The options of `connect` that only the client's owners in this package set. */
 export interface OwnerOptions {
   readonly answerGate?: AnswerGate | undefined;
+  /** Whether the user may have switched workspaces since the latest token. If so, `recheck` is called when the wait ends. */
+  readonly awaitsCheck?: ((recheck: () => void) => boolean) | undefined;
 }
 
 export interface ViewNotice extends Notice {
@@ -57,6 +60,11 @@ export interface ViewClient extends Engage {
   sleepCount?(): number;
   /** Reports input that the client cannot notice itself, such as input inside a view. */
   noteInput?(): void;
+  /**
+   * Whether a closed view must wait, because it depends on tags that may be outdated. The end of a token check calls
+   * `recheck`, or fires `change` without one.
+   */
+  awaitsToken?(view: Pick<ViewDelivery, "follows_tags">, recheck?: () => void): boolean;
   /** The client's owner starts to fetch a token. The result takes that token, which is sent if its claims have changed. */
   expectToken?(): ((token: string) => void) | undefined;
 }

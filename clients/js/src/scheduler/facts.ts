@@ -39,6 +39,8 @@ export interface DeliveryFacts {
   readonly isResumed: boolean;
   /** The view is a survey or tour in which the user has typed, selected or finished something. */
   readonly isBegun: boolean;
+  /** The view depends on the token's tags, and the user may have switched workspaces. */
+  readonly awaitsToken: boolean;
   /** The rest of the payload's `delay`. */
   readonly delayLeftMs: number;
   /** The time until the campaign's `ends_at`. */

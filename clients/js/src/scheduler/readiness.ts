@@ -23,7 +23,7 @@ export function covers(view: ViewFacts, other: ViewFacts, facts: Facts): boolean
 function isCurrent(view: ViewFacts, facts: Facts): boolean {
   if (view.source === "request_result" || view.isFinished) return true;
   if (view.wasSeen && view.isBegun) return true;
-  if (facts.freshness !== "confirmed" || facts.restore) return false;
+  if (facts.freshness !== "confirmed" || facts.restore || view.awaitsToken) return false;
   return facts.isConnected || view.wasSeen;
 }
 

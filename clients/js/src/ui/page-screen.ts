@@ -191,7 +191,7 @@ export function createPageScreen(context: PageContext): Screen {
     const { delivery, panel, view } = item;
     const isVisible = engage.isVisible();
     countDelay(delivery, startsOn(item, path), isVisible);
-    const facts = describeDelivery(engage, delivery);
+    const facts = describeDelivery(engage, delivery, context.look);
     const isAllowed = panel.isOpen || mayOpen(engage, delivery, context.look);
     const isDue = panel.isOpen || (isAllowed && !facts.delayLeftMs);
     // Finding a tour's target is slow, so it waits until the result matters.

@@ -16,6 +16,7 @@ import { claimsOf, INVALID_TOKEN, isToken } from "../protocol/token.ts";
 import type { Engage, Options } from "../types.ts";
 import { complain } from "../platform/complain.ts";
 import { createHeldAnswers } from "./held-answers.ts";
+import { createHeldViews } from "./held-views.ts";
 import type { Calls } from "./with-calls.ts";
 
 /** The history is polled, because `pushState` fires no event. */
@@ -120,12 +121,16 @@ export function watchUser(getToken: GetToken, client: () => ViewClient, replaceC
     return !signal.aborted && !(state.name === "closed" && state.code === "closed");
   };
 
-  const isStale = (): boolean => {
+  const countChanges = (): number => {
     const previous = entry;
     entry = historyEntry();
     if (entry.some((part, index) => !Object.is(part, previous[index]))) changes++;
-    return isActive() && changes > checkedChanges;
+    return changes;
   };
+
+  const isStale = (): boolean => countChanges() > checkedChanges && isActive();
+
+  const heldViews = createHeldViews(countChanges);
 
   const needsNewClient = (token: string, wasStale: boolean): boolean => {
     const { state } = client();
@@ -170,6 +175,7 @@ export function watchUser(getToken: GetToken, client: () => ViewClient, replaceC
     }
     heldAnswers.release(answers);
     nextCheckAt = performance.now() + Math.min(SPACING_MAX_MS, SPACING_MS * 2 ** failures);
+    heldViews.release(startedAt);
   };
 
   /** Resolves after a check that starts now or later, because the one in flight may predate a sign-in. */
@@ -264,7 +270,7 @@ export function watchUser(getToken: GetToken, client: () => ViewClient, replaceC
   };
 
   return {
-    clientOptions: { getToken: getClientToken, answerGate },
+    clientOptions: { getToken: getClientToken, answerGate, awaitsCheck: heldViews.hold },
     track: (...call) => (isStale() && !isLeaving ? quiet(holdEvent(...call)) : client().track(...call)),
     async request(id) {
       await check();
@@ -274,6 +280,7 @@ export function watchUser(getToken: GetToken, client: () => ViewClient, replaceC
     },
     stop() {
       clearInterval(timer);
+      heldViews.stop();
       listening.abort();
     },
   };

@@ -41,7 +41,7 @@ export class Page {
       ...{ isUrgent: false, isTest: false, usesCap: false, settlesWhenShown, isSettled: false, isResumed: false, isBegun: false },
       ...{ delayLeftMs: 0, endsInMs: Infinity, ttlLeftMs: Infinity, opensWithinMs: Infinity },
       ...{ presence: "closed", wasSeen: false, isFinished: false, isAllowed: true, hasPlace: true, isBlocked: false },
-      ...{ awaitsGrant: false, isExpected: false, hasFocus: false, hasPointer: false, wasActedOn: false },
+      ...{ awaitsGrant: false, awaitsToken: false, isExpected: false, hasFocus: false, hasPointer: false, wasActedOn: false },
       ...{ wantsFocus: false, isCramped: false, typedAt: -Infinity, strayTextAt: -Infinity },
       ...facts,
     });

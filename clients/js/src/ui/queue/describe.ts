@@ -4,7 +4,7 @@
 import type { ViewClient, ViewDelivery } from "../../deliveries/for-views.ts";
 import { usesCap } from "../../deliveries/view-gate.ts";
 import type { ClientFacts, DeliveryFacts, Kind, Source } from "../../scheduler/facts.ts";
-import type { Delivery, Engage } from "../../types.ts";
+import type { Delivery } from "../../types.ts";
 import { isChecklist, type Payload, placeOf } from "../content/payload.ts";
 import { hasLeft } from "../drafts/draft-list.ts";
 import { delayLeftMs } from "./delay.ts";
@@ -33,8 +33,8 @@ export function describeClient(engage: ViewClient): ClientFacts {
   };
 }
 
-/** The views must be able to draw the delivery's payload. */
-export function describeDelivery(engage: Engage, delivery: ViewDelivery): DeliveryFacts {
+/** The views must be able to draw the delivery's payload. `recheck` is called when a token check that it awaits ends. */
+export function describeDelivery(engage: ViewClient, delivery: ViewDelivery, recheck?: () => void): DeliveryFacts {
   const payload = delivery.payload as Payload;
   return {
     source: sourceOf(delivery),
@@ -51,6 +51,7 @@ export function describeDelivery(engage: Engage, delivery: ViewDelivery): Delive
     isSettled: delivery.state === "completed" && sourceOf(delivery) !== "notice",
     isResumed: delivery.resumed,
     isBegun: isBegun(delivery),
+    awaitsToken: !!engage.awaitsToken?.(delivery, recheck),
     delayLeftMs: delayLeftMs(delivery),
     endsInMs: (delivery.endsAt ?? Infinity) - Date.now(),
     ttlLeftMs: Infinity,
