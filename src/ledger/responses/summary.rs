@@ -60,6 +60,11 @@ impl SummarySpec {
         self.by.as_deref().is_some_and(|name| name.starts_with(EVENT_PREFIX))
     }
 
+    /// Returns whether a client can send any value of `by`.
+    pub(crate) fn may_have_made_up_values(&self) -> bool {
+        self.is_by_client_data() || self.is_by_event_value()
+    }
+
     /// Returns the index in the map of the question that `by` names.
     pub(super) fn by_question(&self) -> Option<usize> {
         let key = self.by.as_deref()?.strip_prefix(ANSWER_PREFIX)?;

@@ -26,7 +26,6 @@ use crate::ledger::responses::query::{ResponseQuery, ResponseReply, TimeRange};
 use crate::ledger::responses::question_map::QuestionMap;
 use crate::ledger::responses::summary::{GroupKey, Interval, PageCursor, SummarySpec, Tally};
 use crate::ledger::responses::weights::GroupWeights;
-use crate::ledger::targeting::recorded::EVENT_PREFIX;
 
 /// Maximum number of distinct values of the attribute that a summary groups by.
 pub(crate) const VALUES_MAX: usize = 500;
@@ -62,6 +61,8 @@ pub(crate) struct Grouping {
     /// The attribute whose values each have a weight of one.
     pub unit: Option<String>,
     pub top: Option<Top>,
+    /// Whether every node can return rows, which a node of 0.8.0 cannot.
+    pub allows_rows: bool,
 }
 
 /// Keeps only the first values of `by`.
@@ -116,7 +117,7 @@ impl Selection {
 }
 
 impl Grouping {
-    /// Returns whether the summary is counted from rows, which a node of 0.8.0 cannot return.
+    /// Returns whether the summary can only be counted from rows.
     pub(crate) fn needs_rows(&self) -> bool {
         self.unit.is_some() || self.top.is_some_and(|top| top.order != Order::Largest)
     }
@@ -140,21 +141,20 @@ impl Default for Summaries {
 impl Campaigns {
     /// Counts responses with any grouping.
     pub(crate) async fn summarize(&self, selection: &Selection, grouping: Grouping) -> Result<Summary, CampaignError> {
+        let spec = SummarySpec { interval: grouping.interval, by: grouping.by.clone(), ..selection.spec() };
         if grouping.needs_rows() {
-            return self.summary_from_rows(selection, grouping).await;
+            return self.summary_from_rows(&spec, grouping.unit, grouping.top).await;
         }
-        let Grouping { interval, by, top, .. } = grouping;
-        let is_by_event_value = by.as_deref().is_some_and(|name| name.starts_with(EVENT_PREFIX));
-        let (tally, omitted) = match top {
+        let (tally, omitted) = match grouping.top {
             Some(top) => {
-                let (tally, omitted) = self.summary_of_largest(selection, interval, by, top.count).await?;
+                let (tally, omitted) = self.summary_of_largest(&spec, top.count, grouping.allows_rows).await?;
                 (tally, Some(omitted))
             }
-            None if is_by_event_value => {
-                let (tally, omitted) = self.summary_that_fits(selection, interval, by).await?;
+            None if spec.is_by_event_value() => {
+                let (tally, omitted) = self.summary_that_fits(&spec).await?;
                 (tally, (omitted > 0).then_some(omitted))
             }
-            None => (self.summary(selection, interval, by).await?, None),
+            None => (self.summary(selection, grouping.interval, grouping.by).await?, None),
         };
         Ok(Summary { tally, omitted, ..Summary::default() })
     }
@@ -171,48 +171,40 @@ impl Campaigns {
 
     /// Like [`Campaigns::summary`], for the `top` values of `by` that have the most responses. Also returns the sum of
     /// the other values' counts.
-    async fn summary_of_largest(
-        &self,
-        selection: &Selection,
-        interval: Option<Interval>,
-        by: Option<String>,
-        top: usize,
-    ) -> Result<(Tally, u64), CampaignError> {
-        let largest = |tally: &Tally| -> (BTreeSet<String>, u64) {
-            let mut ranked = tally.ranked_values().into_iter();
-            (ranked.by_ref().take(top).map(|(value, _)| value.to_owned()).collect(), ranked.map(|(_, responses)| responses).sum())
-        };
-        let spec = SummarySpec { interval, by, ..selection.spec() };
-        match self.tally(&spec, &GroupFilter::All).await {
+    async fn summary_of_largest(&self, spec: &SummarySpec, top: usize, allows_rows: bool) -> Result<(Tally, u64), CampaignError> {
+        match self.tally(spec, &GroupFilter::All).await {
             Ok(mut tally) => {
-                let (values, omitted) = largest(&tally);
+                let (values, omitted) = largest_values(&tally, top);
                 tally.retain_values(&values);
-                Ok((tally, omitted))
+                return Ok((tally, omitted));
             }
-            Err(CampaignError::TooManyValues | CampaignError::TooManyGroups) => {
-                let sizes = self.tally(&SummarySpec { interval: None, ..spec.clone() }, &GroupFilter::Sizes).await?;
-                let (values, omitted) = largest(&sizes);
-                let tally = self.tally(&spec, &GroupFilter::Only(Arc::new(values))).await?;
-                let unranked = sizes.missing_count().saturating_sub(tally.missing_count());
-                Ok((tally, omitted + unranked))
-            }
-            Err(error) => Err(error),
+            Err(CampaignError::TooManyValues | CampaignError::TooManyGroups) => {}
+            Err(error) => return Err(error),
         }
+        // Rows save a scan. They have fixed limits, though, which made-up values or a long survey can exceed.
+        if allows_rows && !spec.may_have_made_up_values() {
+            match self.summary_from_rows(spec, None, Some(Top { count: top, order: Order::Largest })).await {
+                Ok(summary) => return Ok((summary.tally, summary.omitted.unwrap_or(0))),
+                Err(CampaignError::SummaryTooLarge) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        let sizes = self.tally(&SummarySpec { interval: None, ..spec.clone() }, &GroupFilter::Sizes).await?;
+        let (values, omitted) = largest_values(&sizes, top);
+        let tally = self.tally(spec, &GroupFilter::Only(Arc::new(values))).await?;
+        let unranked = sizes.missing_count().saturating_sub(tally.missing_count());
+        Ok((tally, omitted + unranked))
     }
 
     /// Like [`Campaigns::summary_of_largest`], with a `top` for which the groups fit.
     ///
     /// This is for event values. Counting the rare ones as missing would add a response to that group once for each item
     /// of a made-up list.
-    async fn summary_that_fits(
-        &self,
-        selection: &Selection,
-        interval: Option<Interval>,
-        by: Option<String>,
-    ) -> Result<(Tally, u64), CampaignError> {
+    async fn summary_that_fits(&self, spec: &SummarySpec) -> Result<(Tally, u64), CampaignError> {
+        let allows_rows = false;
         let mut top = VALUES_MAX;
         loop {
-            match self.summary_of_largest(selection, interval, by.clone(), top).await {
+            match self.summary_of_largest(spec, top, allows_rows).await {
                 Err(CampaignError::TooManyGroups) if top > 1 => top /= 2,
                 result => return result,
             }
@@ -321,6 +313,13 @@ impl GroupFilter {
     }
 }
 
+/// Returns the `top` values that have the most responses, and the sum of the other values' counts.
+fn largest_values(tally: &Tally, top: usize) -> (BTreeSet<String>, u64) {
+    let mut ranked = tally.ranked_values().into_iter();
+    let values = ranked.by_ref().take(top).map(|(value, _)| value.to_owned()).collect();
+    (values, ranked.map(|(_, responses)| responses).sum())
+}
+
 /// Fails if a summary cannot return this many groups.
 fn check_group_limits<'a>(keys: impl ExactSizeIterator<Item = &'a GroupKey>) -> Result<(), CampaignError> {
     let group_count = keys.len();
@@ -337,8 +336,7 @@ fn limit_ranking(sizes: &mut Tally, spec: &SummarySpec) -> Result<(), CampaignEr
         if value_count <= RANKED_VALUES_MAX && sizes.bytes() <= RANKING_BYTES_MAX {
             return Ok(());
         }
-        let may_be_made_up = spec.is_by_client_data() || spec.is_by_event_value();
-        if !may_be_made_up || value_count == 0 {
+        if !spec.may_have_made_up_values() || value_count == 0 {
             return Err(CampaignError::TooManyValues);
         }
         sizes.keep_frequent_values(value_count / 2, usize::MAX);

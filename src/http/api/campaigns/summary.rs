@@ -175,7 +175,9 @@ pub async fn summary(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reque
         warnings::warn_in_header(&request, format!("`by` names `{ANSWER_PREFIX}{key}`, but the campaign has no such question"));
     }
     let is_grouped = interval.is_some() || by.is_some();
-    let grouping = Grouping { interval, by, unit: unit.map(str::to_owned), top: ranking.top(&selection.map)? };
+    let top = ranking.top(&selection.map)?;
+    let allows_rows = top.is_some() && api.supports(Version::RESPONSE_ROWS).await?;
+    let grouping = Grouping { interval, by, unit: unit.map(str::to_owned), top, allows_rows };
     if grouping.needs_rows() {
         api.require(Version::RESPONSE_ROWS).await?;
     }

@@ -1,4 +1,4 @@
-//! Computes a summary that has a unit or is sorted by score, from the rows of all shards.
+//! Computes a summary that has a unit, is sorted by score or ranks many values, from the rows of all shards.
 //!
 //! One scan is enough, unless the summary has both periods and a `top`. The first scan then ranks the values over the
 //! whole range, and the second counts the periods of those that remain. Rows are too large to keep, so the cache has
@@ -10,7 +10,7 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 
 use super::cache::Entry;
 use super::row_table::{Kept, RowTable};
-use super::{Grouping, Order, SCANS_MAX, Selection, Summary, Top, VALUES_MAX, spec_bytes};
+use super::{Order, SCANS_MAX, Summary, Top, VALUES_MAX, spec_bytes};
 use crate::interfaces::ReadError;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
@@ -30,9 +30,12 @@ struct RowScan<'a> {
 }
 
 impl Campaigns {
-    pub(super) async fn summary_from_rows(&self, selection: &Selection, grouping: Grouping) -> Result<Summary, CampaignError> {
-        let Grouping { interval, by, unit, top } = grouping;
-        let spec = SummarySpec { interval, by, ..selection.spec() };
+    pub(super) async fn summary_from_rows(
+        &self,
+        spec: &SummarySpec,
+        unit: Option<String>,
+        top: Option<Top>,
+    ) -> Result<Summary, CampaignError> {
         let shards = self.shards_to_scan(spec.campaign).await?;
         let digest = shards.iter().fold(0, |all, (_, digest)| all ^ digest);
         let key = (spec.clone(), unit.clone(), top);
@@ -43,16 +46,16 @@ impl Campaigns {
         let _turn = self.summaries.row_tables.acquire().await.map_err(|_| ReadError)?;
         let mut scan = RowScan { campaigns: self, shards, unit, is_unchanged: true };
         let summary = match top {
-            Some(top) => scan.count_top(&spec, top).await?,
+            Some(top) => scan.count_top(spec, top).await?,
             // Made-up values must not take the result away from everyone.
-            None if spec.is_by_client_data() || spec.is_by_event_value() => {
-                let largest = scan.count_top(&spec, Top { count: VALUES_MAX, order: Order::Largest }).await?;
+            None if spec.may_have_made_up_values() => {
+                let largest = scan.count_top(spec, Top { count: VALUES_MAX, order: Order::Largest }).await?;
                 Summary { omitted: largest.omitted.filter(|count| *count > 0), ..largest }
             }
-            None => scan.count(&spec, Kept::All).await?,
+            None => scan.count(spec, Kept::All).await?,
         };
         if scan.is_unchanged {
-            let bytes = spec_bytes(&spec) + summary.bytes();
+            let bytes = spec_bytes(spec) + summary.bytes();
             self.summaries.from_rows.insert(Entry { key, digest, value: Arc::new(summary.clone()), bytes });
         }
         Ok(summary)
