@@ -85,8 +85,9 @@ pub(crate) fn mark_key_as_ambiguous(user: &mut User, key: &Key, version: Version
     if let Some(shared) = user.shared_tags().filter(|_| version.tags_belong_to_devices()).cloned() {
         copy_to_delivery(user.buffer.get_mut(index), &shared);
     }
+    let holders: Vec<DeviceId> = user.buffer.get(index).holders().iter().map(|holder| holder.device.clone()).collect();
     if let Some(offered) = &mut user.buffer.get_mut(index).offered_tags {
-        offered.mark_key_as_ambiguous();
+        offered.mark_key_as_ambiguous(&holders);
     }
 }
 

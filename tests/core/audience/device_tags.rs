@@ -450,6 +450,21 @@ fn copies_with_the_same_key_do_not_share_their_tags() {
 }
 
 #[test]
+fn shown_copy_with_the_same_key_still_follows_its_tags() {
+    for (account, expected) in [("tiny", None), ("big", Some("phone: withdraw nps Moved"))] {
+        let (mut target, mut source) = (running(personalised(nps())), running(personalised(nps())));
+        target.skip_checks();
+        source.skip_checks();
+        answer_offline(&mut source, "anon", "laptop", tags("mid"));
+        target.user = user("ann");
+        connect(&mut target, "phone", "tiny");
+        target.ack("phone", "nps", 0);
+        merge_between(&mut target, &mut source);
+        assert_eq!(renew(&mut target, "phone", account, &[("nps", 0)]).first().map(String::as_str), expected);
+    }
+}
+
+#[test]
 fn merge_needs_rules_14_only_to_transfer_tags() {
     for (version, tags, expected) in
         [(Version::NEWEST, tags("big"), true), (Version::NEWEST, Tags::default(), false), (Version(13), tags("big"), false)]

@@ -36,7 +36,15 @@ impl OfferedTags {
         OfferedTags { earlier, by_device: Vec::new(), is_key_ambiguous: false }
     }
 
-    pub(crate) fn mark_key_as_ambiguous(&mut self) {
+    /// Keeps the earlier tags only for the holders, which are known to have this copy.
+    pub(crate) fn mark_key_as_ambiguous(&mut self, holders: &[DeviceId]) {
+        for holder in holders {
+            let device_hash = holder_hash(holder);
+            let needs_entry = self.by_device.iter().all(|offer| offer.device_hash != device_hash) && self.by_device.len() < DEVICES_MAX;
+            if needs_entry && let Some(tags) = self.of(holder).cloned() {
+                self.by_device.insert(0, DeviceOffer { device_hash, tags, has_passed_audience: true });
+            }
+        }
         self.is_key_ambiguous = true;
     }
 
