@@ -49,6 +49,7 @@ internal class Connection(
     var state = State.OFFLINE
         private set
     val isWelcomed: Boolean get() = heartbeatMs > 0
+    val claims: Map<String, Any?>? get() = credentials.token?.let(::lastingClaimsOf)
 
     private val profile = session.listener.profile
     private val credentials = SessionCredentials(worker, profile, session.listener::token)

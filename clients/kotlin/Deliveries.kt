@@ -32,6 +32,9 @@ internal class Delivery(val offer: JSONObject, val sentAt: Long) {
     val priority: Int get() = offer.optInt("priority")
     val hasProgress: Boolean get() = offer.step > 1 || offer.data != null
 
+    /** Whether the view must leave when the token's tags change, even if it has settled. */
+    val followsTags: Boolean get() = offer.optBoolean("follows_tags") && !isRequested && !isStarted && !hasProgress
+
     /** The end of the `ttl`, which removes a view that the user has not begun, even if it has settled (S5). */
     val ttlEndsAt: Long = timeAfter("ttl_ms")
 
@@ -63,6 +66,12 @@ internal class Deliveries(
 ) {
     private val held = LinkedHashMap<String, Delivery>()
     private val settled = LinkedHashSet<String>()
+
+    /** The claims of the latest connection that has caught up. */
+    private var claims: Map<String, Any?>? = null
+
+    /** The keys in [settled] whose views are valid only for [claims]. */
+    private val boundToClaims = HashSet<String>()
 
     operator fun get(key: String): Delivery? = held[key]
 
@@ -143,6 +152,7 @@ internal class Deliveries(
     fun confirm(confirm: JSONObject, entry: JSONObject?) { // C19
         val isSettled = confirm["state"] in SETTLED_STATES
         val isDismissal = entry?.get("type") == "dismiss"
+        if (isSettled && held[confirm.key]?.followsTags == true) boundToClaims.add(confirm.key)
         // An ack ends a deferral at the server (C37).
         if (isSettled || isDismissal) remove(confirm.key) else deferrals.resend(confirm.key)
         if (!isSettled) {
@@ -151,13 +161,26 @@ internal class Deliveries(
         }
         settled.add(confirm.key)
         if (settled.size > KEYS_MAX) settled.remove(settled.first())
+        boundToClaims.retainAll(settled)
         if (!confirm.getBoolean("yours")) listener.hide(confirm.key)
         listener.settled(confirm.key, isConfirmed = true)
+    }
+
+    /**
+     * Hides the settled views that depend on earlier claims, because the server cannot withdraw them. Call it when a
+     * connection has caught up. By then the acks of its hello are confirmed, and none of its offers is shown.
+     */
+    fun followClaims(next: Map<String, Any?>?) {
+        if (next == claims) return
+        claims = next
+        boundToClaims.forEach(listener::hide)
+        boundToClaims.clear()
     }
 
     fun clear() {
         held.keys.toList().forEach(::remove)
         settled.clear()
+        boundToClaims.clear()
     }
 
     /** Applies the confirm of an ack that leaves its delivery open. Another device's answers may have won. */

@@ -186,7 +186,10 @@ internal class Session(
     }
 
     fun stateChanged(state: State) {
-        if (state == State.OPEN) confirmation.confirm()
+        if (state == State.OPEN) {
+            confirmation.confirm()
+            deliveries.followClaims(connection.claims)
+        }
         if (state == State.CLOSED) {
             confirmation.stopWatching()
             requests.close()

@@ -1,8 +1,5 @@
 package engage
 
-import org.json.JSONObject
-import java.util.Base64
-
 /** The result of asking the app for a token. */
 internal enum class Renewal {
     RENEWED,
@@ -14,10 +11,6 @@ internal enum class Renewal {
     /** The token's subject differs from that of the session's first token (C3). */
     OTHER_USER,
 }
-
-/** Returns null for an invalid token, which the server rejects. */
-private fun subjectOf(token: String): String? =
-    runCatching { JSONObject(String(Base64.getUrlDecoder().decode(token.split('.')[1]))).getString("sub") }.getOrNull()
 
 /** Holds a session's token, gets the next one from the app, and reports problems with either. */
 internal class SessionCredentials(
