@@ -24,13 +24,15 @@ class Desktop(private val user: String) :
 
     @Volatile var isAllowed = true
 
+    @Volatile var getToken: () -> String = { Harness.call("token", user, user) as String }
+
     override fun get(key: String): String? = stored[key]
 
     override fun put(key: String, value: String) {
         stored[key] = value
     }
 
-    override fun token(): String = Harness.call("token", user, user) as String
+    override fun token(): String = getToken()
 
     override fun canShow(offer: JSONObject): Boolean = isAllowed
 

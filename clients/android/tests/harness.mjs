@@ -20,7 +20,8 @@ const calls = {
   fault: (name) => proxy.set(name),
   connections: () => proxy.accepted,
   inject: (text) => proxy.inject(text),
-  token: (user, tag) => token(user, { tags: { user: tag } }),
+  token: (user, tag, account, seconds) => token(user, { seconds, tags: { user: tag, "account.id": account } }),
+  responses: async (id) => (await node.api.call("GET", `/v1/campaigns/${id}/responses`)).body,
   delivery: (user, id) => node.api.delivery(user, id),
   devices: async (user) => (await node.api.devices(user)).length,
   async api(method, path, body) {

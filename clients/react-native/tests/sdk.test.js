@@ -552,3 +552,29 @@ test("a missing store is an error, and a rejected token is reported", async () =
   await app.waitForState("closed");
   expect(app.errors.splice(0)).toContain("token_expired");
 });
+
+test("after refreshToken, a settled banner leaves, and a waiting survey is answered for the new account", async () => {
+  const fields = { audience: { tags: { user: [app.user] } }, personalize: ["account.id"] };
+  const trial = `${app.user}-trial`;
+  await node.api.call("PUT", `/v1/campaigns/${trial}`, { body: { engagement: { payload: banner("{{account.id}} is on trial") }, ...fields } });
+  const questions = [{ id: "reason", type: "text", title: "How is {{account.id}}?" }];
+  await app.putCampaign({ payload: { kind: "survey", where: "/Feedback", questions } }, fields);
+  let account = "acme";
+  app.render({ getToken: () => token(app.user, { tags: { user: app.user, "account.id": account } }) });
+  await app.showing("acme is on trial");
+  await app.waitForDelivery("completed", trial);
+  await app.waitForDelivery("offered");
+
+  account = "bigco";
+  app.engage.refreshToken();
+  await app.showingNothing();
+  app.render({ screen: "Feedback" });
+  const page = await app.showing("How is bigco?");
+  await page.getByRole("textbox").fill("Fine");
+  await tap(page, "Send");
+  const response = await until("the answer is stored", async () => {
+    const { body } = await node.api.call("GET", `/v1/campaigns/${app.user}/responses`);
+    return body.includes("Fine") && JSON.parse(body);
+  });
+  expect(response.attributes["account.id"]).toBe("bigco");
+});
