@@ -20,7 +20,7 @@ private fun claimsOf(token: String): JSONObject = JSONObject(String(Base64.getUr
 
 /** Unlike JSON objects, maps are compared by their content. */
 private fun mapFrom(json: JSONObject): Map<String, Any?> =
-    json.keys().asSequence().associateWith { valueFrom(json.opt(it)) }
+    json.names().itemsOf<String>().associateWith { valueFrom(json.opt(it)) }
 
 private fun valueFrom(json: Any?): Any? = when (json) {
     is JSONObject -> mapFrom(json)
