@@ -46,6 +46,16 @@ internal class Delivery(val offer: JSONObject, val sentAt: Long) {
     fun timeAfter(field: String): Long =
         if (offer.isNull(field)) Long.MAX_VALUE else sentAt + minOf(offer.getLong(field), DURATION_MAX_MS)
 
+    /** A replacement after a change of tags may have been lost. Without a revision, the server sends the payload. */
+    fun openKey(): JSONObject = if (followsTags) offer.pick("id", "window") else offer.pick("id", "window", "revision")
+
+    /** Returns whether an update is news. Other tags can change the payload under the same revision. */
+    fun isChangedBy(update: JSONObject): Boolean {
+        val revision = update.optLong("revision")
+        if (revision != offer.optLong("revision")) return revision > offer.optLong("revision")
+        return followsTags && update["payload"].toString() != offer["payload"].toString()
+    }
+
     fun markRequested() {
         requestedAtNs = System.nanoTime()
         offer.put("requested", true)
@@ -82,7 +92,7 @@ internal class Deliveries(
     /** Returns a hello's `open`. After an expired lease, the first delivery of each group takes the group's turn. */
     fun openKeys(): List<JSONObject> = held.values.filterNot { it.isWithdrawn }
         .sortedWith(compareBy({ it.key in deferrals }, { !it.isRequested }))
-        .map { it.offer.pick("id", "window", "revision") }
+        .map { it.openKey() }
 
     fun defer(delivery: Delivery) {
         if (delivery in this && !delivery.isWithdrawn) deferrals.set(delivery.offer, true)
@@ -115,7 +125,7 @@ internal class Deliveries(
         val delivery = held[message.key] ?: return
         val offer = delivery.offer
         if (message["type"] == "update") {
-            if (message.optLong("revision") <= offer.optLong("revision")) return
+            if (!delivery.isChangedBy(message)) return
             offer.put("payload", message["payload"]).put("revision", message["revision"])
             if (offer.has("resume")) offer.put("resume", "after_grant") // C38
         } else {

@@ -74,6 +74,22 @@ class WorkspacesTest : Phone() {
         assertEquals(setOf(started, "Paid"), desktop.views.keys)
     }
 
+    @Test
+    fun `a reconnect fetches the values again only for a view that depends on tags`(): Unit = withDesktop { desktop ->
+        val plain = "$user-plain"
+        val engagement = "engagement: {payload: {title: '{{seats}} seats'}}"
+        api("PATCH", "/v1/users/$user/attributes", "{seats: 3, name: $user}")
+        api("PUT", "/v1/campaigns/$plain", "{$engagement, audience: {match: {name: $user}}, personalize: [seats]}")
+        api("PUT", "/v1/campaigns/$user", "{$engagement, audience: {tags: {user: [$user]}}, personalize: [seats]}")
+        until("the desktop shows both") { desktop.views.size == 2 }
+
+        // Like a lost replacement, this leaves the device with outdated values of the current revision.
+        api("PATCH", "/v1/users/$user/attributes", "{seats: 4}")
+        desktop.client.refreshToken()
+        until("the view has the current values") { "4 seats" in desktop.views[user].toString() }
+        assertEquals("3 seats", desktop.views.getValue(plain).getJSONObject("payload")["title"])
+    }
+
     @Synchronized
     private fun nextToken() = Harness.call("token", user, user, account, lifeSeconds++) as String
 
