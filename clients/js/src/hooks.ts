@@ -77,11 +77,18 @@ function mayAppear(engage: ViewClient, delivery: ViewDelivery): boolean {
   if (!engage.freshness) return true;
   const isCurrent = engage.state.name === "open" && engage.freshness() === "confirmed";
   const hasTime = delivery.resumed || (delivery.deadlines?.().opensWithinMs ?? Infinity) > 0;
-  return isCurrent && hasTime && engage.isVisible() && !engage.awaitsToken?.(delivery);
+  return isCurrent && hasTime && engage.isVisible();
 }
 
 /** The deliveries that `useDelivery` has returned. They stay on screen without a connection. */
 const appeared = new WeakSet<Delivery>();
+
+/** A delivery that awaits the token keeps its turn. Otherwise, it would replace the next one when the check ends. */
+function findCurrent(engage: ViewClient, deliveries: readonly ViewDelivery[]): Delivery | undefined {
+  const open = deliveries.filter((one) => !one.isCompleted?.());
+  const first = open.find((one) => appeared.has(one) || mayAppear(engage, one));
+  return first && engage.awaitsToken?.(first) ? open.find((one) => appeared.has(one)) : first;
+}
 
 /**
  * Returns the first of {@link useDeliveries} that the user has not completed, and acks it as shown once rendered. The next
@@ -93,7 +100,7 @@ export function useDelivery(): Delivery | undefined {
   const subscribe = useMemo(() => (changed: () => void) => engage.on("change", changed), [engage]);
   const delivery = useSyncExternalStore(
     subscribe,
-    () => deliveries.find((one) => !one.isCompleted?.() && (appeared.has(one) || mayAppear(engage, one))),
+    () => findCurrent(engage, deliveries),
     () => undefined,
   );
   useEffect(() => {

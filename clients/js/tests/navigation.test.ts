@@ -3,8 +3,10 @@
  */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, mock, test } from "node:test";
-import type { Options } from "../src/types.ts";
+import { accepting } from "../src/deliveries/view-gate.ts";
+import type { Delivery, Options } from "../src/types.ts";
 import { describeClient, describeDelivery } from "../src/ui/queue/describe.ts";
+import { yieldsToHeld } from "../src/users/held-views.ts";
 import { type UserWatch, watchUser } from "../src/users/user-watch.ts";
 import { browser, world } from "./lib/fixture.ts";
 import { Page } from "./lib/page.ts";
@@ -38,7 +40,7 @@ beforeEach(() => {
   mock.method(performance, "now", () => world.clock.now);
 });
 afterEach(() => {
-  watch.stop();
+  watch?.stop();
   mock.restoreAll();
 });
 
@@ -123,6 +125,65 @@ describe("a waiting view that depends on tags", () => {
     assert.equal(world.heard("hello").length, 1);
   });
 
+  /** Navigates within the workspace, with a view of priority 90 that depends on tags, and one that does not. */
+  async function navigateWithRival(priority: number, options: Partial<Options>): Promise<Client> {
+    const client = await open({ when: () => address.href === "/billing", ...options });
+    world.server.publish("ann", { id: "held", priority: 90, match: { workspace: "acme" } });
+    world.server.publish("ann", { id: "rival", priority });
+    await world.clock.pass(1000);
+    address.href = "/billing";
+    client.engage.look();
+    await world.clock.pass(10);
+    return client;
+  }
+
+  test("keeps the last place of `show` from a lower priority", async () => {
+    const client = await navigateWithRival(10, { show: 1 });
+    assert.deepEqual(client.ids, []);
+    await world.clock.pass(TOKEN_MS + LOOK_EVERY_MS);
+    assert.deepEqual(client.ids, ["held"]);
+  });
+
+  for (const [reason, priority, options] of [
+    ["has the same priority", 90, { show: 1 }],
+    ["has a place of its own", 10, { show: 2 }],
+    ["is the only one that `when` allows", 10, { show: 1, when: ({ id }) => id === "rival" && address.href === "/billing" }],
+  ] satisfies [string, number, Partial<Options>][]) {
+    test(`does not delay an offer that ${reason}`, async () => {
+      assert.deepEqual((await navigateWithRival(priority, options)).ids, ["rival"]);
+    });
+  }
+
+  for (const [title, isDrawn, hasOwnViews, expected] of [
+    ["reaches the built-in views during the check, so that their scheduler can rank it", true, false, ["acme"]],
+    ["stays in the client if the built-in views would pass it to the app", false, false, []],
+    ["stays in the client if the app listens beside the built-in views", true, true, []],
+  ] as const) {
+    test(title, async () => {
+      const getToken = (): string => world.server.token("ann", { tags: { workspace: "acme" } });
+      const owner = { getToken, awaitsCheck: () => true };
+      const { engage } = world.connect(owner, hasOwnViews);
+      engage.on("offer", accepting(() => true, () => {}, () => isDrawn));
+      await publish();
+      assert.deepEqual(engage.deliveries.map(({ id }) => id), [...expected, "all"]);
+    });
+  }
+
+  for (const isRequested of [true, false]) {
+    test(isRequested ? "does not wait once the user has requested it" : "still waits if the user has requested another", async () => {
+      for (const id of ["tour", "other"]) world.server.addCampaign({ id, payload: { kind: "banner" }, on_request: "repeat" });
+      const client = await open();
+      const opened = showOnBilling(client);
+      world.server.publish("ann", { id: "tour", payload: { kind: "banner" }, match: { workspace: "acme" } });
+      await world.clock.pass(1000);
+      void client.engage.request(isRequested ? "tour" : "other");
+      await world.clock.pass(1000);
+      address.href = "/billing";
+      await world.clock.pass(LOOK_EVERY_MS);
+      assert.equal(opened.has("tour"), isRequested);
+    });
+  }
+
   test("does not wait for a check that no navigation has started", async () => {
     address.href = "/billing";
     const client = await open();
@@ -156,4 +217,11 @@ describe("a waiting view that depends on tags", () => {
     await world.clock.pass(10_000 + LOOK_EVERY_MS);
     assert.ok(opened.has("acme"));
   });
+});
+
+test("an offer leaves the cap to a held one only if both use it", () => {
+  const offer = (priority: number, capped: boolean) => ({ priority, capped }) as Delivery;
+  assert.ok(yieldsToHeld(offer(10, true), [offer(90, true)], Infinity));
+  assert.ok(!yieldsToHeld(offer(10, false), [offer(90, true)], Infinity));
+  assert.ok(!yieldsToHeld(offer(10, true), [offer(90, false)], Infinity));
 });

@@ -145,3 +145,24 @@ test("the React example uses up no message in a hidden page", async () => {
   await pass(100);
   assert.deepEqual([title(), world.server.delivery("ann", "export")?.state], ["Ready", "completed"]);
 });
+
+for (const [first, expected] of [["tags", undefined], ["plain", "plain"]] as const) {
+  test(`the React example keeps its order during a token check, with the ${first} delivery first`, async () => {
+    let isChecking = false;
+    const getToken = (): string => world.server.token("ann", { tags: { workspace: "acme" } });
+    const owner = { show: undefined, getToken, awaitsCheck: () => isChecking };
+    const { engage, title, until, pass } = await renderPrompt(owner);
+    for (const id of new Set(["open", first, "tags", "plain"])) {
+      world.server.publish("ann", { id, settle_on: "completed", payload: { title: id }, ...(id === "tags" && { match: { workspace: "acme" } }) });
+      await until(() => engage.deliveries.some((one) => one.id === id));
+    }
+    isChecking = true;
+    world.server.expire("ann", "open");
+    await pass(100);
+    assert.equal(title(), expected);
+    isChecking = false;
+    world.server.publish("ann", { id: "later" });
+    await pass(100);
+    assert.equal(title(), first);
+  });
+}

@@ -19,6 +19,33 @@ test("a view that awaits its grant leaves its slot to the next", () => {
   assert.deepEqual(new Page().add("one", "survey", { awaitsGrant: true }).add("two", "survey").screen, ["two"]);
 });
 
+const HELD = { awaitsToken: true, priority: 90 };
+
+test("a view that awaits the token keeps its turn ahead of lower views that compete with it", () => {
+  const page = new Page().add("held", "survey", HELD).add("low", "survey", { priority: 10 });
+  assert.deepEqual(page.screen, []);
+  assert.deepEqual(page.change("held", { awaitsToken: false }).screen, ["held"]);
+  assert.deepEqual(new Page().add("held", "survey", HELD).add("low", "survey").remove("held").screen, ["low"]);
+  assert.deepEqual(new Page().add("held", "survey", HELD).add("low", "modal").screen, []);
+  assert.deepEqual(new Page().add("held", "modal", HELD).add("low", "banner").screen, []);
+  assert.deepEqual(new Page().add("held", "survey", { ...HELD, usesCap: true }).add("low", "banner", { usesCap: true }).screen, []);
+});
+
+test("a view that awaits the token delays no view that is its equal, ranks higher or does not compete", () => {
+  for (const facts of [{ priority: 90 }, URGENT, { requestOrder: 0 }, { isTest: true }]) {
+    assert.deepEqual(new Page().add("held", "survey", HELD).add("other", "survey", facts).screen, ["other"]);
+  }
+  assert.deepEqual(new Page().add("held", "survey", { ...HELD, usesCap: true }).add("low", "banner").screen, ["low"]);
+  assert.deepEqual(new Page().add("held", "survey", HELD).add("low", "banner", { usesCap: true }).screen, ["low"]);
+});
+
+test("a view that awaits more than the token delays nothing", () => {
+  for (const facts of [{ hasPlace: false }, { delayLeftMs: 5000 }, { isAllowed: false }, { isBlocked: true }, { awaitsGrant: true }]) {
+    assert.deepEqual(new Page().add("held", "survey", { ...HELD, ...facts }).add("low", "survey").screen, ["low"]);
+  }
+  assert.deepEqual(new Page().add("open", "survey").add("held", "survey", HELD).add("low", "modal").screen, ["open", "low"]);
+});
+
 test("a new view without its page is deferred immediately, and one in progress after two seconds", () => {
   assert.deepEqual(new Page().add("nps", "survey", { hasPlace: false }).log, ["defer nps"]);
   const page = new Page().add("nps", "survey").change("nps", { hasPlace: false }).wait(1999);

@@ -8,8 +8,8 @@ export interface Requests {
   readonly requests: Map<string, DeferMessage>;
   /** Defers a delivery or asks to resume it, unless that is already its state. */
   setDeferred(offer: OfferMessage, deferred: boolean, missing?: number): void;
-  /** Asks to resume a delivery if it was deferred. Returns whether it must wait for a grant. */
-  askToResume(offer: OfferMessage, missing?: number): boolean;
+  /** Asks to resume a delivery if it was deferred. Returns false if it must wait for a grant. */
+  resume(offer: OfferMessage, missing?: number): boolean;
   /** Returns whether the grant completes this page's current request to resume. */
   granted(grant: GrantMessage): boolean;
 }
@@ -31,9 +31,9 @@ export function createRequests(random: () => number, report: () => void): Reques
   return {
     requests,
     setDeferred,
-    askToResume(offer, missing) {
+    resume(offer, missing) {
       setDeferred(offer, false, missing);
-      return offer.resume === "after_grant" && requests.has(keyOf(offer));
+      return offer.resume !== "after_grant" || !requests.has(keyOf(offer));
     },
     granted(grant) {
       const key = keyOf(grant);

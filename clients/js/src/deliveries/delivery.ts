@@ -5,8 +5,8 @@ import { createEmitter } from "../platform/emitter.ts";
 import type { Deadlines, ViewDelivery } from "./for-views.ts";
 import { failure, quiet } from "../platform/error.ts";
 import type { Word } from "../protocol/outbox.ts";
-import type { Confirmed, Delivery, DeliveryEvents, WithdrawReason } from "../types.ts";
-import { advanced, afterConfirm, changed, type ConfirmedMessage, DATA_MAX_BYTES, isBegun, type OfferMessage, type ProgressMessage, sizeOf, type UpdateMessage } from "../protocol/wire.ts";
+import type { Confirmed, DeliveryEvents, WithdrawReason } from "../types.ts";
+import { advanced, afterConfirm, changed, type ConfirmedMessage, DATA_MAX_BYTES, followsTags, isBegun, type OfferMessage, type ProgressMessage, sizeOf, type UpdateMessage } from "../protocol/wire.ts";
 import { confirmedOf, offeredOf } from "../protocol/words.ts";
 
 /** What a delivery needs of the page that shows it. */
@@ -28,11 +28,9 @@ export interface Shower {
 
 /** A delivery, and what its page knows and does beside. */
 export interface Shown {
-  readonly delivery: Delivery;
+  readonly delivery: ViewDelivery;
   /** For another tab; none when it is settled. */
   offer(): OfferMessage | undefined;
-  /** Whoever has taken it keeps it back. */
-  isWaiting(): boolean;
   /** The time until the client must remove it. The server withdraws what the user has begun or finished. */
   endsInMs(): number;
   /** Whether the user has completed or dismissed it in this page. */
@@ -136,6 +134,7 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
       return say(message.step - 1, data);
     },
     hasInput,
+    followsTags: () => followsTags(message),
     isStarted: () => isStarted,
     isCompleted: () => isDone && message.step > steps,
     isWaiting: () => isWaiting,
@@ -160,7 +159,6 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
   return {
     delivery,
     offer: () => (last ? undefined : message),
-    isWaiting: () => isWaiting,
     isDone: () => isDone,
     endsInMs: () => (isDone || (!last && hasInput()) ? Infinity : shower.deadlines().ttlLeftMs),
     granted: () => emit("resume"),

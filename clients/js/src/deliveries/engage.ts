@@ -11,7 +11,8 @@ import type { Confirmed, Connect, Delivery, Events, WithdrawReason } from "../ty
 import { deadlinesOf } from "./deadlines.ts";
 import { createRequests } from "./defer-requests.ts";
 import { createDelivery, type Shown } from "./delivery.ts";
-import { NOTICE_WAIT_MS, type OwnerOptions, type ViewClient, type ViewDelivery, type ViewNotice } from "./for-views.ts";
+import type { OwnerOptions } from "./for-owners.ts";
+import { type Deadlines, NOTICE_WAIT_MS, type ViewClient, type ViewDelivery, type ViewNotice } from "./for-views.ts";
 import { createOfferHandlers } from "./offers.ts";
 import { createPage } from "./page.ts";
 import { type Pending, rejectPending, reportSaved, settlePending } from "./pending.ts";
@@ -20,7 +21,7 @@ import { detectInvalidToken, detectRejectedToken } from "./rejected-token.ts";
 import { createRequester } from "./requester.ts";
 import { recordProgress } from "./tab-progress.ts";
 import { createTracker } from "./tracker.ts";
-import { usesCap, type ViewListener } from "./view-gate.ts";
+import type { ViewListener } from "./view-gate.ts";
 import { createAllows, isAllowed } from "./when.ts";
 
 /** How long a view may be away, and come back, before others are let in. */
@@ -33,7 +34,7 @@ const END_CHECK_MAX_MS = 60_000;
 export const connect: Connect = (options) => {
   const environment = findEnvironment(options.environment);
   const { setTimeout, clearTimeout, now, random } = environment;
-  const { answerGate, awaitsCheck } = options as OwnerOptions;
+  const { answerGate, awaitsCheck, yieldsToHeld } = options as OwnerOptions;
   const { on, has, emit } = createEmitter<Events>();
   /** On the screen, by key. */
   const screen = new Map<string, Shown>();
@@ -115,7 +116,7 @@ export const connect: Connect = (options) => {
   const presence = (whole?: boolean): Presence => {
     const open = [...[...screen.values()].map((shown) => shown.offer()), ...queue.values()].filter((offer) => !!offer);
     const words = [...pending].map(([n, [word]]) => [n, word] as const);
-    const waiting = [...queue.keys(), ...[...screen.keys()].filter((key) => screen.get(key)?.isWaiting() || usage.isUnattended(key))];
+    const waiting = [...queue.keys(), ...[...screen.keys()].filter((key) => screen.get(key)?.delivery.isWaiting?.() || usage.isUnattended(key))];
     const unanswered = whole && { open, words, events: tracker.unanswered(), requested: requester.unanswered() };
     isSeen = isVisible() && !isClosed;
     return { type: "here", visible: isSeen, ...page.presence(), open: [], words: [], waiting, requests: [...requests.values()], claims: tabs?.token.claims(), device: engage.device, ...unanswered };
@@ -124,7 +125,7 @@ export const connect: Connect = (options) => {
   /** Tells the device what is on the screen. Later: it may be in the midst of handing out something. */
   const stands = (): void => void Promise.resolve().then(() => isClosed || tabs?.post({ ...presence(), isBeat: true }));
 
-  const { requests, setDeferred, askToResume, granted } = createRequests(random, stands);
+  const { requests, setDeferred, resume, granted } = createRequests(random, stands);
   const submit = (queued: QueuedEvent): void => {
     (tabs ?? listened())?.submit(queued);
     emit("track", queued.event);
@@ -146,9 +147,6 @@ export const connect: Connect = (options) => {
     else listened()?.post({ ...presence(), isUse: true, requested: [request] });
   });
 
-  /** Returns whether a delivery may be shown now. */
-  const resume = (offer: OfferMessage, missing?: number): boolean => !askToResume(offer, missing);
-
   /** The page's visibility has changed, or the app has begun or stopped to listen. */
   const looked = (hasReturned: boolean): void => {
     // Until the device says how it is: after a long sleep nobody knows what another one has shown.
@@ -165,8 +163,7 @@ export const connect: Connect = (options) => {
     if (isClosed) return undefined;
     if (!tabs) {
       page.start();
-      const { state: pageState, isPageVisible, isFrozen } = page;
-      tabs = createTabs(options, environment, { pageState, isPageVisible, isFrozen, isClosed: () => engage.state.name === "closed", told, presence });
+      tabs = createTabs(options, environment, { ...page, isClosed: () => engage.state.name === "closed", told, presence });
     } else if (isSeen !== isVisible()) looked(false);
     show();
     return tabs;
@@ -208,24 +205,29 @@ export const connect: Connect = (options) => {
     });
 
   /** An offer that nothing draws would hold the cap until it expires. */
-  const isAccepted = (delivery: Delivery): boolean =>
-    !usesCap(delivery) || has("offer", ({ accepts }: ViewListener) => accepts?.(delivery.payload) ?? true);
+  const isAccepted = (delivery: Delivery): boolean => has("offer", ({ accepts }: ViewListener) => accepts?.(delivery) ?? true);
+
+  /** Otherwise the scheduler holds the view for the token, because only it knows the view's slot and page. */
+  const reachesApp = (delivery: Delivery): boolean => has("offer", ({ schedules }: ViewListener) => !schedules?.(delivery.payload));
 
   const hasOtherClaims = (): boolean => !!deviceClaims && deviceClaims !== (tabs?.token.claims() ?? deviceClaims);
 
-  const onChecked = (): void => {
+  const onStateChange = (): void => {
     emit("change");
     show();
   };
 
   /** A follower tab has its new claims before the device reports the switch. */
-  const awaitsToken = (view: Pick<ViewDelivery, "follows_tags">, recheck = onChecked): boolean =>
-    !!view.follows_tags && (awaitsCheck?.(recheck) || hasOtherClaims());
+  const awaitsToken = (delivery: ViewDelivery, recheck = onStateChange): boolean =>
+    !!delivery.followsTags?.() && (awaitsCheck?.(recheck) || hasOtherClaims());
+
+  const countFreePlaces = (): number => (options.show ?? Infinity) - screen.size;
 
   /** The most important of what waits and belongs here now. */
   const next = (): Shown | undefined => {
+    const held: Delivery[] = [];
     for (const [key, message] of [...queue].sort(([, one], [, other]) => +!!other.requested - +!!one.requested || other.priority - one.priority)) {
-      if (awaitsToken(message)) continue;
+      const deadlines = (): Deadlines => deadlinesOf(message, serverClock.now());
       const shown: Shown = createDelivery(message, {
         say(word, onSaved) {
           recordProgress(environment, message, word);
@@ -234,7 +236,7 @@ export const connect: Connect = (options) => {
         },
         now,
         stands,
-        deadlines: () => deadlinesOf(message, serverClock.now()),
+        deadlines,
         acted: page.noteAck,
         defer: (missing) => void (screen.get(key) === shown && setDeferred(shown.offer() || message, true, missing)),
         resume: (missing) => screen.get(key) === shown && resume(shown.offer() || message, missing),
@@ -254,18 +256,21 @@ export const connect: Connect = (options) => {
           leave(key);
         },
       });
-      const isDue = message.step > 1 || message.data !== null || deadlinesOf(message, serverClock.now()).opensWithinMs > 0;
-      const belongs = isDue && !released.has(key) && isAccepted(shown.delivery) && isAllowed(engage, options, shown.delivery);
+      const { delivery } = shown;
+      const isDue = delivery.resumed || deadlines().opensWithinMs > 0;
+      const belongs = isDue && !released.has(key) && isAccepted(delivery) && isAllowed(engage, options, delivery);
       if (!belongs) setDeferred(message, true);
-      if (!belongs || !resume(message)) continue;
-      queue.delete(key);
-      screen.set(key, shown);
-      return shown;
+      else if (reachesApp(delivery) && awaitsToken(delivery)) held.push(delivery);
+      else if (!yieldsToHeld?.(delivery, held, countFreePlaces()) && resume(message)) {
+        queue.delete(key);
+        screen.set(key, shown);
+        return shown;
+      }
     }
     return undefined;
   };
 
-  const canShow = (): boolean => has("offer") && isVisible() && screen.size < (options.show ?? Infinity);
+  const canShow = (): boolean => has("offer") && isVisible() && countFreePlaces() > 0;
 
   /** Set between a delivery's `change` and its `offer`. A listener's `look` must not show the next one first. */
   let isAnnouncing = false;
@@ -346,8 +351,7 @@ export const connect: Connect = (options) => {
     checkRejection(state);
     checkTokenFormat(state);
     watchClock();
-    emit("change");
-    show();
+    onStateChange();
   };
 
   const noticed = ({ id, payload, at }: NoticeMessage): void => {
@@ -440,8 +444,7 @@ export const connect: Connect = (options) => {
       isClosed = true;
       page.stop();
       const saved = tabs?.close();
-      const { user, device, pending } = engage;
-      setState({ state: { name: "closed", code: "closed", reason: "closed" }, user, device, pending });
+      setState({ ...engage, state: { name: "closed", code: "closed", reason: "closed" } });
       await saved;
     },
   };

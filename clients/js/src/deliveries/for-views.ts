@@ -2,7 +2,6 @@
  * The client's internal interface for the built-in views and the hooks. Every member is optional, because an app's
  * tests may pass the views a client of their own.
  */
-import type { Word } from "../protocol/outbox.ts";
 import type { Delivery, Engage, Notice } from "../types.ts";
 
 /** A notice does not open later than this after it was sent, plus its `delay`. */
@@ -16,7 +15,8 @@ export interface Deadlines {
 }
 
 export interface ViewDelivery extends Delivery {
-  readonly follows_tags?: boolean;
+  /** Whether other tags would change the view. They do not change a requested one, or a begun survey or tour. */
+  followsTags?(): boolean;
   deadlines?(): Deadlines;
   /** Whether the user has typed, selected or answered anything. */
   hasInput?(): boolean;
@@ -28,21 +28,6 @@ export interface ViewDelivery extends Delivery {
   isWaiting?(): boolean;
   /** Counts this page's requests for the campaign since the delivery arrived. An offer may merely repeat an earlier one. */
   repeatedRequests?: number;
-}
-
-/** Lets the owner of a client delay its acks and dismissals. */
-export interface AnswerGate {
-  /** Calls `send` now or later, in the order of the calls. `isFinal` is true for a completion or a dismissal. */
-  pass(word: Word, isFinal: boolean, send: () => void): void;
-  /** Sends everything that waits, because the client is closing. */
-  flush(): void;
-}
-
-/** The options of `connect` that only the client's owners in this package set. */
-export interface OwnerOptions {
-  readonly answerGate?: AnswerGate | undefined;
-  /** Whether the user may have switched workspaces since the latest token. If so, `recheck` is called when the wait ends. */
-  readonly awaitsCheck?: ((recheck: () => void) => boolean) | undefined;
 }
 
 export interface ViewNotice extends Notice {
@@ -64,7 +49,7 @@ export interface ViewClient extends Engage {
    * Whether a closed view must wait, because it depends on tags that may be outdated. The end of a token check calls
    * `recheck`, or fires `change` without one.
    */
-  awaitsToken?(view: Pick<ViewDelivery, "follows_tags">, recheck?: () => void): boolean;
+  awaitsToken?(delivery: ViewDelivery, recheck?: () => void): boolean;
   /** The client's owner starts to fetch a token. The result takes that token, which is sent if its claims have changed. */
   expectToken?(): ((token: string) => void) | undefined;
 }

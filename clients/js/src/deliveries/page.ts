@@ -25,7 +25,7 @@ export interface Page {
   /** Starts to listen to the page. Until then, it counts as hidden. */
   start(): void;
   stop(): void;
-  state(): PageState;
+  pageState(): PageState;
   isVisible(): boolean;
   /** Unlike `isVisible`, this ignores `setVisible`. */
   isPageVisible(): boolean;
@@ -108,7 +108,7 @@ export function createPage(environment: Found, initial: boolean | "page", events
       isStopped = true;
       lifeCycle?.stop();
     },
-    state: () => lifeCycle?.pageState() ?? "live",
+    pageState: () => lifeCycle?.pageState() ?? "live",
     isVisible,
     isPageVisible,
     isFrozen: () => !!lifeCycle?.isFrozen(),

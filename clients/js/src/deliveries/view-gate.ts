@@ -29,10 +29,18 @@ export function mayOpen(engage: Engage, delivery: Delivery, recheck: () => void)
 /** Whether a view that was never on screen uses the global cap unless it is deferred. */
 export const usesCap = ({ capped, requested }: Delivery): boolean => !!capped && !requested;
 
-/** An `offer` listener of the built-in views. A capped offer that no listener accepts stays deferred in the client. */
+type PayloadTest = (payload: unknown) => boolean;
+
+/** An `offer` listener of the built-in views. */
 export interface ViewListener {
-  accepts?(payload: unknown): boolean;
+  /** An offer that no listener accepts stays deferred in the client. */
+  accepts?(delivery: Delivery): boolean;
+  /** Whether the scheduler decides when such a view opens, and so keeps it closed during a token check. */
+  schedules?: PayloadTest | undefined;
 }
 
-export const accepting = (accepts: (payload: unknown) => boolean, listener: (delivery: Delivery) => void): typeof listener & ViewListener =>
-  Object.assign((delivery: Delivery) => listener(delivery), { accepts });
+/** The listener accepts every offer, except for a capped one that it cannot show. */
+export function accepting(canShow: PayloadTest, listener: (delivery: Delivery) => void, schedules?: PayloadTest): typeof listener & ViewListener {
+  const accepts = (delivery: Delivery): boolean => !usesCap(delivery) || canShow(delivery.payload);
+  return Object.assign((delivery: Delivery) => listener(delivery), { accepts, schedules });
+}

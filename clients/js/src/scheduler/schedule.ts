@@ -14,8 +14,8 @@ import type { Facts, ViewId } from "./facts.ts";
 import { unlockTime } from "./lock.ts";
 import { type Memory, observe, READ_MS, type View, type ViewMemory } from "./memory.ts";
 import type { Action, Plan } from "./plan.ts";
-import { type RankedView, rankViews, takeTurns } from "./rank.ts";
-import { belongs, isGoodMoment, isReady } from "./readiness.ts";
+import { compareRanks, isOrdinary, type RankedView, rankViews, takeTurns } from "./rank.ts";
+import { belongs, covers, isGoodMoment, isReady } from "./readiness.ts";
 import { findRoom, isBeingAnswered, type Room } from "./room.ts";
 
 /** A view in progress keeps its group's turn for this long without its page or target, which may still be loading. */
@@ -173,6 +173,8 @@ function deferUnready(pass: Pass): void {
 /** Whether the global cap has counted the view, or counts it when the user answers. */
 const hasCounted = (view: View): boolean => !!view.isAcked || (view.wasSeen && view.kind === "survey");
 
+const needsCap = (view: View): boolean => view.usesCap && !hasCounted(view);
+
 /** Whether an urgent view outside the center still waits before it hides the survey in which the user is typing. */
 function awaitsPause(pass: Pass, view: View, { hidden }: Room): boolean {
   const survey = hidden.find(isBeingAnswered);
@@ -199,11 +201,26 @@ function open(pass: Pass<RankedView>, view: RankedView, { hidden, closed, beside
   pass.waiting = pass.waiting.filter((other) => other !== view);
 }
 
+/** Returns the room for a view, if it is ready and can open now. */
+function findRoomIfReady(pass: Pass<RankedView>, view: RankedView): Room | undefined {
+  return isReady(view, pass.facts) && !view.awaitsGrant ? findRoomNow(pass, view) : undefined;
+}
+
+/** Whether the view would take the screen or the cap from a higher one that only the token check keeps closed. */
+function yieldsToHeld(pass: Pass<RankedView>, view: RankedView): boolean {
+  if (!isOrdinary(view)) return false;
+  return pass.waiting.some((held) => {
+    if (!held.awaitsToken || compareRanks(held, view) <= 0) return false;
+    const competes = covers(held, view, pass.facts) || covers(view, held, pass.facts) || (needsCap(held) && needsCap(view));
+    return competes && !!findRoomIfReady(pass, { ...held, awaitsToken: false });
+  });
+}
+
 /** Opens the highest view that can open. Returns false if there is none. */
 function openNext(pass: Pass<RankedView>): boolean {
   for (const view of pass.waiting) {
-    const room = isReady(view, pass.facts) && !view.awaitsGrant && findRoomNow(pass, view);
-    if (!room) continue;
+    const room = findRoomIfReady(pass, view);
+    if (!room || yieldsToHeld(pass, view)) continue;
     // No lower view interrupts the user meanwhile.
     if (awaitsPause(pass, view, room)) return false;
     open(pass, view, room);
@@ -216,7 +233,7 @@ function openNext(pass: Pass<RankedView>): boolean {
 function freeCap(pass: Pass<RankedView>): void {
   const { facts } = pass;
   for (const view of pass.waiting) {
-    if (!view.usesCap || hasCounted(view) || !isReady(view, facts) || findRoomNow(pass, view)) continue;
+    if (!needsCap(view) || !isReady(view, facts) || findRoomNow(pass, view)) continue;
     // On a page, a dialog or typing ends soon, so the view keeps the cap meanwhile.
     const mayWaitLong = !findRoom(view, pass.open, facts) || !facts.isVisible || facts.layout === "single";
     if (mayWaitLong) pass.actions.push({ type: "defer", id: view.id });

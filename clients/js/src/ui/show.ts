@@ -223,7 +223,7 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
   const input = () => ({ isTyping: Date.now() - typedAt < PAUSED_MS, lastKeyAt, lastTapAt });
   const runner = createRunner(createPageScreen({ engage, items, attempts, opener, path, input, restore: () => restore, announce, end, look }));
   engage.deliveries.forEach(take);
-  const onOffer = accepting((payload) => canDraw(payload) || !!options.other, take);
+  const onOffer = accepting((payload) => canDraw(payload) || !!options.other, take, canDraw);
   const stops = [engage.on("offer", onOffer), engage.on("notice", takeNotice), engage.on("change", refresh), engage.on("change", lookIfFresher), ...pruneDrafts(engage)];
   // Frameworks that take over a page that came from the server trip over elements that they don't know.
   const waiting = setTimeout(begin, LOADED_AFTER_MS);

@@ -2,6 +2,8 @@
  * Keeps views that depend on tags closed between a navigation and the end of its token check, because the user may have
  * switched workspaces. The wait has a limit of its own: a check can be in backoff, and an app can navigate without end.
  */
+import { usesCap } from "../deliveries/view-gate.ts";
+import type { Delivery } from "../types.ts";
 
 const HOLD_MAX_MS = 10_000;
 
@@ -45,4 +47,10 @@ export function createHeldViews(countChanges: () => number): HeldViews {
     release,
     stop,
   };
+}
+
+/** Whether an offer would take the last place of `show`, or the cap, from a held one of a higher priority. */
+export function yieldsToHeld(delivery: Delivery, held: readonly Delivery[], freePlaces: number): boolean {
+  const higher = held.filter(({ priority }) => priority > delivery.priority);
+  return higher.length >= freePlaces || (usesCap(delivery) && higher.some(usesCap));
 }

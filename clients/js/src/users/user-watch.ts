@@ -7,7 +7,8 @@
  * A page from the back/forward cache still has its previous user's views. If a later page of the tab has seen another
  * user or none, the client is replaced before the page is painted. Otherwise nothing is sent before a check.
  */
-import type { AnswerGate, OwnerOptions, ViewClient, ViewDelivery } from "../deliveries/for-views.ts";
+import type { AnswerGate, OwnerOptions } from "../deliveries/for-owners.ts";
+import type { ViewClient, ViewDelivery } from "../deliveries/for-views.ts";
 import { findEnvironment } from "../platform/environment.ts";
 import { failure, quiet } from "../platform/error.ts";
 import { INPUT_EVENTS, isFromUser } from "../platform/life-cycle.ts";
@@ -16,7 +17,7 @@ import { claimsOf, INVALID_TOKEN, isToken } from "../protocol/token.ts";
 import type { Engage, Options } from "../types.ts";
 import { complain } from "../platform/complain.ts";
 import { createHeldAnswers } from "./held-answers.ts";
-import { createHeldViews } from "./held-views.ts";
+import { createHeldViews, yieldsToHeld } from "./held-views.ts";
 import type { Calls } from "./with-calls.ts";
 
 /** The history is polled, because `pushState` fires no event. */
@@ -270,7 +271,7 @@ export function watchUser(getToken: GetToken, client: () => ViewClient, replaceC
   };
 
   return {
-    clientOptions: { getToken: getClientToken, answerGate, awaitsCheck: heldViews.hold },
+    clientOptions: { getToken: getClientToken, answerGate, awaitsCheck: heldViews.hold, yieldsToHeld },
     track: (...call) => (isStale() && !isLeaving ? quiet(holdEvent(...call)) : client().track(...call)),
     async request(id) {
       await check();
