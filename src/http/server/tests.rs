@@ -111,8 +111,9 @@ async fn metrics_use_route_pattern_not_path() {
     assert!(missing.starts_with("HTTP/1.1 404") && missing.contains("application/problem+json"), "{missing}");
     server.stop().await;
     let text = crate::telemetry::render();
-    let counted = text.lines().find(|line| line.starts_with("engage_http_requests_total") && line.contains("/users/{user}"));
-    assert!(counted.is_some_and(|line| line.contains("status=\"200\"") && line.contains("method=\"GET\"")), "{text}");
+    // Other tests count their requests to this route too.
+    let mut counted = text.lines().filter(|line| line.starts_with("engage_http_requests_total") && line.contains("/users/{user}"));
+    assert!(counted.any(|line| line.contains("status=\"200\"") && line.contains("method=\"GET\"")), "{text}");
     assert!(text.contains("route=\"none\"") && !text.contains("planted"), "{text}");
 }
 
